@@ -19,6 +19,7 @@ func TestOpeningFallsBackToTheTotal(t *testing.T) {
 	opened := reply{201, `{"id":"c"}`, header("Content-Type", "application/json")}
 	quote := Quote{ID: new("q"), Total: &Money{Amount: 1400, Currency: "EUR"}}
 	withMetadata := CheckoutCreate{QuoteID: quote.ID, ExpectedTotal: quote.Total, PrivateMetadata: Metadata{"a": "b"}}
+	withHolds := CheckoutCreate{QuoteID: quote.ID, ExpectedTotal: quote.Total, Holds: []HoldInput{{Key: "k", Quantity: 1}}}
 	for _, test := range []struct {
 		name    string
 		opening RequestEditorFn
@@ -39,6 +40,10 @@ func TestOpeningFallsBackToTheTotal(t *testing.T) {
 			`{"expected_total":{"amount":1400,"currency":"EUR"},"private_metadata":{"a":"b"},"quote_id":"q"}`,
 			`{"expected_total":{"amount":1400,"currency":"EUR"},"private_metadata":{"a":"b"}}`,
 		}, ""},
+		{"holds stay", Opening(withHolds), []reply{pending}, []string{
+			`{"expected_total":{"amount":1400,"currency":"EUR"},"holds":[{"key":"k","limit":0,"quantity":1}],"quote_id":"q"}`,
+			`{"expected_total":{"amount":1400,"currency":"EUR"},"holds":[{"key":"k","limit":0,"quantity":1}]}`,
+		}, "upgrade-pending"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -25,7 +25,10 @@ type collector struct {
 	checkout *client.Checkout // as last read
 }
 
-const paymentPending = "/problems/payment-pending"
+const (
+	paymentPending  = "/problems/payment-pending"
+	holdUnavailable = "/problems/hold-unavailable"
+)
 
 // errStartOver means that an earlier attempt has ended, so that the next can start.
 var errStartOver = errors.New("the payment attempt has ended")
@@ -101,6 +104,9 @@ func (c *collector) unblock(ctx context.Context, rejection error) (Result, error
 	problem := conflictIn(rejection)
 	if problem == nil {
 		return Result{}, rejection
+	}
+	if problem.Type == holdUnavailable {
+		return Result{Outcome: Unavailable, Problem: problem}, nil
 	}
 	if problem.Type == paymentPending && problem.CheckoutID != nil {
 		other, err := c.Cancel(ctx, *problem.CheckoutID, c.provider)

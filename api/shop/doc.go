@@ -22,6 +22,9 @@
 // method that takes days, such as a direct debit, report [StatePaid] as soon as you accept the order, and wait for the
 // money in your order system.
 //
+// To sell no more than you have, set [Product.SalesLimit], or list a [Hold] in a [QuoteResponse]. A pending attempt keeps
+// its units from other shoppers, for whom [Payments.Pay] returns [Unavailable].
+//
 // Amounts are integers in the currency's minor unit according to ISO 4217, such as cents. A payment service's units can
 // differ, so convert them in your [Provider]. For example, 500 ISK is 500 in cartd and 50000 at Stripe.
 package shop

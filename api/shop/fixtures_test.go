@@ -83,13 +83,21 @@ func (c *cartd) backEnd() *client.ClientWithResponses {
 
 // openCheckouts creates a cart and returns n checkouts for it. Before each, it adds a mug at the given price, if any.
 func (c *cartd) openCheckouts(n int, price *client.Money) (ids []string) {
+	return c.openCheckoutsWith(n, price, func(client.LineItem) []client.HoldInput { return nil })
+}
+
+// openCheckoutsWith is like openCheckouts, but each checkout has the holds that holdsOf returns for the line of mugs.
+func (c *cartd) openCheckoutsWith(n int, price *client.Money, holdsOf func(client.LineItem) []client.HoldInput) (ids []string) {
 	ctx, carts := context.Background(), c.backEnd()
 	created, err := carts.CreateCartWithResponse(ctx, client.CartCreate{Currency: "EUR"})
 	must(err)
 	for range n {
 		_, err = carts.AddLineItemWithResponse(ctx, created.JSON201.ID, client.LineItemAdd{SKU: "MUG", UnitPrice: price})
 		must(err)
-		opened, err := carts.OpenCheckoutWithResponse(ctx, created.JSON201.ID)
+		read, err := carts.GetCartWithResponse(ctx, created.JSON201.ID)
+		must(err)
+		opening := client.Opening(client.CheckoutCreate{Holds: holdsOf(read.JSON200.LineItems[0])})
+		opened, err := carts.OpenCheckoutWithResponse(ctx, created.JSON201.ID, opening)
 		must(err)
 		ids = append(ids, opened.JSON201.ID)
 	}

@@ -36,7 +36,8 @@ const (
 )
 
 // Pay charges the shopper for a checkout and completes it. An open checkout with a total of zero is completed without
-// the provider. If an earlier payment for the same cart is still waiting for the shopper, Pay cancels it first.
+// the provider. If an earlier payment for the same cart is still waiting for the shopper, Pay cancels it first. If one of
+// the checkout's holds does not fit, the outcome is [Unavailable], and no payment is created.
 //
 // Once Pay has begun to charge, it continues for up to a minute even if ctx is canceled, so that a closed browser tab
 // does not leave a paid checkout open. Unless the error wraps [ErrUnknownOutcome], this call has not charged the shopper.
@@ -79,7 +80,7 @@ func (p *Payments) ResumePayment(ctx context.Context, payment Payment, provider 
 
 // Cancel cancels the checkout's pending payment, if any, and fails its attempt. If the payment has already taken the
 // money, Cancel completes the checkout instead. Call it for each checkout.expired webhook, because a pending attempt
-// blocks the cart's other checkouts. After an error, call it again.
+// blocks the cart's other checkouts and keeps its holds. After an error, call it again.
 func (p *Payments) Cancel(ctx context.Context, checkoutID string, provider Provider) (Result, error) {
 	c, err := p.collector(ctx, checkoutID, provider)
 	if err != nil {

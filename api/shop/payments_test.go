@@ -59,6 +59,26 @@ func TestPayOutlivesItsCaller(t *testing.T) {
 	})
 }
 
+func TestHoldUsageOfAKeyThatNeedsEscaping(t *testing.T) {
+	const key = `gift:a+b &key=c/d?e#f%20;"ü"`
+	withCartd(t, func(t *testing.T, server *cartd) {
+		holdsOf := func(client.LineItem) []client.HoldInput {
+			return []client.HoldInput{{Key: key, Quantity: 300, Limit: 5000}}
+		}
+		s := newSale(t, server)
+		for range 2 {
+			s.pay(server.openCheckoutsWith(1, euros(1400), holdsOf)[0], shop.StatePaid, shop.Completed)
+		}
+		s.pay(server.openCheckoutsWith(1, euros(1400), holdsOf)[0], shop.StateProcessing, shop.Processing)
+
+		response, err := server.backEnd().GetHoldUsageWithResponse(t.Context(), key)
+		must(err)
+		if got, want := *response.JSON200, (client.HoldUsage{Key: key, Sold: 600, Pending: 300}); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
 // hangUp calls cancel when a payment is confirmed.
 type hangUp struct {
 	card

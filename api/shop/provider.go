@@ -81,6 +81,9 @@ const (
 	Unpaid Outcome = "unpaid"
 	// Closed means that the checkout cannot be paid.
 	Closed Outcome = "closed"
+	// Unavailable means that a limited product, code or other [Hold] does not fit; see [Result.Problem]. Nothing was
+	// charged, and the checkout stays open. Only [Payments.Pay] returns it.
+	Unavailable Outcome = "unavailable"
 )
 
 // A Result is the known outcome of a step in paying for a checkout.
@@ -98,6 +101,9 @@ type Result struct {
 	SoldBy string
 	// Refunded reports that the payment had succeeded and its money was returned, for Closed.
 	Refunded bool
+	// Problem is cartd's rejection, for Unavailable. It may name a LineItemID, with the units that are Available, or a
+	// DiscountCode. If PaymentsPending is true, the hold would fit if other payments failed, so a later Pay may succeed.
+	Problem *client.Problem
 }
 
 // ErrUnknownOutcome is wrapped by an error of [Payments.Pay] if the shopper may have been charged. The attempt stays

@@ -19,11 +19,13 @@ import (
 )
 
 // A scenario is an entry of testdata/payments.json, which clients/js/test/server-scenarios.test.js runs too. It starts
-// with a cart that has two checkouts: "first" for one mug, and "second" for two.
+// with a cart that has two checkouts: "first" for one mug, and "second" for two. If it has a Hold, another cart has
+// the checkout "rival" for one mug.
 type scenario struct {
 	Name           string
 	Price          json.RawMessage // of a mug; 1400 if absent, and none if null. If it is 0 or null, there is no provider.
 	WithoutCapture bool            // the provider has no Capture method
+	Hold           string          // "line": only two mugs can be sold; "code": all checkouts have one single-use code
 	Steps          []scenarioStep
 	Sold           string       // the checkout that is completed in the end, if any
 	Payments       []shop.State // the provider's payments in the end, oldest first
@@ -55,6 +57,9 @@ type scenarioStep struct {
 	Refunded bool
 	WaitsFor string // the checkout that is being paid, if it is another one
 	OrderID  string // if it is not the helper's
+
+	Available       int64 // the mugs that are left, for "unavailable"
+	PaymentsPending bool
 
 	Attempt  string       // the state of the checkout's payment afterward, or "none"
 	Payments []shop.State // the provider's payments afterward
@@ -100,8 +105,12 @@ func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, 
 	} else if sc.Price != nil {
 		must(json.Unmarshal(sc.Price, &price.Amount))
 	}
-	ids := server.openCheckouts(2, price)
+	holdsOf := func(mugs client.LineItem) []client.HoldInput { return sc.holds(name, mugs) }
+	ids := server.openCheckoutsWith(2, price, holdsOf)
 	r := scenarioRun{sc, t, server, newBank(), server.payments(), map[string]string{"first": ids[0], "second": ids[1]}}
+	if sc.Hold != "" {
+		r.ids["rival"] = server.openCheckoutsWith(1, price, holdsOf)[0]
+	}
 	r.Name = name
 	r.payments.HTTP = transport
 	r.payments.OrderID = func(_ context.Context, c *client.Checkout) (string, error) { return "order-" + c.ID, nil }
@@ -117,6 +126,19 @@ func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, 
 		}
 	}
 	r.checkEnd()
+}
+
+const singleUseCode = "ONCE"
+
+// holds returns the holds of a checkout for mugs. Runs share a ledger, so each needs its own key.
+func (sc scenario) holds(key string, mugs client.LineItem) []client.HoldInput {
+	switch sc.Hold {
+	case "line":
+		return []client.HoldInput{{Key: key, Quantity: int64(mugs.Quantity), Limit: 2, LineItemID: &mugs.ID}}
+	case "code":
+		return []client.HoldInput{{Key: key, Quantity: 1, Limit: 1, DiscountCode: new(singleUseCode)}}
+	}
+	return nil
 }
 
 func (r scenarioRun) perform(number int, step scenarioStep, id string) {
@@ -174,6 +196,21 @@ func (r scenarioRun) call(number int, step scenarioStep, id string) (shop.Result
 type summary struct {
 	status, checkoutID, orderID, url, message, soldBy string
 	refunded                                          bool
+	shortage                                          shortage
+}
+
+// A shortage is the part of a problem that describes a hold that does not fit.
+type shortage struct {
+	lineItemID, discountCode string
+	available                int64
+	paymentsPending          bool
+}
+
+func orZero[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
 }
 
 func summarize(result shop.Result, err error) summary {
@@ -190,6 +227,9 @@ func summarize(result shop.Result, err error) summary {
 	if result.Outcome == shop.Completed && result.Checkout.OrderID != nil {
 		s.orderID = *result.Checkout.OrderID
 	}
+	if p := result.Problem; p != nil {
+		s.shortage = shortage{orZero(p.LineItemID), orZero(p.DiscountCode), orZero(p.Available), orZero(p.PaymentsPending)}
+	}
 	return s
 }
 
@@ -205,6 +245,13 @@ func (r scenarioRun) expected(step scenarioStep, id string) summary {
 		s.url = verifyURL
 	case shop.Declined:
 		s.message = declineMessage
+	case shop.Unavailable:
+		s.shortage = shortage{available: step.Available, paymentsPending: step.PaymentsPending}
+		if r.Hold == "line" {
+			s.shortage.lineItemID = r.read(id).LineItems[0].ID
+		} else {
+			s.shortage.discountCode = singleUseCode
+		}
 	}
 	return s
 }

@@ -81,6 +81,39 @@ test('a code that covers the total needs no provider', async () => {
   assert.deepEqual([checkout.state, checkout.total.amount, checkout.payment], ['completed', 0, undefined]);
 });
 
+test('a guest and a customer compete for a hold from the opening, and see neither its key nor its limit', async () => {
+  const holds = [{ key: 'slot:monday', quantity: 1, limit: 1 }];
+  const [guest, customer] = [shop.browser(), shop.browser()];
+  customer.customer = 'holder';
+  const ids = [];
+  for (const { carts } of [guest, customer]) {
+    await carts.add({ sku: 'MUG' });
+    const checkout = await carts.checkout({ expectedTotal: 1900, holds });
+    assert.doesNotMatch(JSON.stringify(checkout), /holds|slot:/);
+    assert.deepEqual((await shop.asShop('GET', `/checkouts/${checkout.id}`)).holds, holds);
+    ids.push(checkout.id);
+  }
+  const bank = new Bank();
+  assert.equal((await customer.carts.pay(ids[1], bank.card('paid'))).status, 'completed');
+  assert.equal((await guest.carts.pay(ids[0], bank.card('paid'))).status, 'unavailable');
+  assert.deepEqual(bank.statuses, ['paid']);
+  await assert.rejects(guest.carts.checkout({ expectedTotal: 1900, holds }), problemOf('checkout-conflict'));
+});
+
+test('an opening with holds still checks the total, and keeps its holds without the quote id', async () => {
+  const holds = [{ key: 'slot:tuesday', quantity: 1, limit: 1 }];
+  const { browser, carts } = await open();
+  await assert.rejects(carts.checkout({ expectedTotal: 1, holds }), problemOf('checkout-conflict'));
+  await assert.rejects(carts.checkout({ quoteId: '', holds }), /requires `expectedTotal` or `quoteId`/);
+  const { context } = await carts.get();
+  await assert.rejects(carts.checkout({ context, expectedTotal: 1900, holds }), /cannot be combined with `context`/);
+
+  const upgradePending = () => Response.json({ type: '/problems/upgrade-pending' }, { status: 503 });
+  browser.intercept = ({ body }, send) => (body?.includes('quote_id') ? upgradePending() : send());
+  const { id } = await carts.checkout({ quoteId: 'q', expectedTotal: 1900, holds });
+  assert.deepEqual((await shop.asShop('GET', `/checkouts/${id}`)).holds, holds);
+});
+
 test('an unknown checkout is an error', async () => {
   await assert.rejects(shop.browser().carts.pay('A'.repeat(22), new Bank().card('paid')), problemOf('checkout-not-found'));
 });

@@ -1,6 +1,7 @@
 // Runs the payment scenarios that the Go helper runs too. api/shop/scenarios_test.go describes their format.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { after, describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
@@ -19,6 +20,8 @@ writeFileSync(keysFile, keyHash);
 const [ordinary, expiring] = await Promise.all(['1h', '5s'].map((ttl) => new Cartd().start(`--api-keys-file=${keysFile}`, `--checkout-ttl=${ttl}`)));
 after(() => Promise.all([ordinary.kill(), expiring.kill()]));
 
+const singleUseCode = 'ONCE';
+
 /** The state of a scenario. */
 class Run {
   #scenario;
@@ -28,6 +31,10 @@ class Run {
   #carts;
   /** The ids of the checkouts, by name. @type {Record<string, string>} */
   #ids = {};
+  /** The id of each checkout's line, by the checkout's id. @type {Record<string, string>} */
+  #lineIds = {};
+  /** Runs share a ledger, so each needs its own key. */
+  #holdKey = randomUUID();
   /** The time that `wait` steps have skipped, in ms. */
   #waited = 0;
 
@@ -52,7 +59,8 @@ class Run {
   }
 
   async run() {
-    await this.#openCheckouts();
+    await this.#openCheckouts('first', 'second');
+    if (this.#scenario.hold) await this.#openCheckouts('rival');
     for (const [i, step] of this.#scenario.steps.entries()) {
       const id = this.#ids[step.checkout ?? 'first'];
       const actual = { step: i + 1, results: await this.#perform(step, id) };
@@ -70,14 +78,27 @@ class Run {
     await this.#checkEnd();
   }
 
-  async #openCheckouts() {
+  /** Creates a cart, and opens a checkout for each name. Before each, it adds a mug. */
+  async #openCheckouts(/** @type {string[]} */ ...names) {
     const { price = 1400 } = this.#scenario;
     const unit_price = price === null ? undefined : { amount: price, currency: 'EUR' };
     const cart = await this.#send('POST', '/carts', { currency: 'EUR' });
-    for (const name of ['first', 'second']) {
+    for (const name of names) {
       const added = await this.#send('POST', `/carts/${cart.body.id}/line-items`, { sku: 'MUG', unit_price });
-      const opened = await this.#send('POST', `/carts/${cart.body.id}/checkout`, {}, { 'Cart-Context': added.context });
+      const [mugs] = added.body.line_items;
+      const opened = await this.#send('POST', `/carts/${cart.body.id}/checkout`, { holds: this.#holds(mugs) }, { 'Cart-Context': added.context });
       this.#ids[name] = opened.body.id;
+      this.#lineIds[opened.body.id] = mugs.id;
+    }
+  }
+
+  /** Returns the holds of a checkout for `mugs`, if the scenario has any. */
+  #holds(/** @type {{ id: string, quantity: number }} */ mugs) {
+    switch (this.#scenario.hold) {
+      case 'line':
+        return [{ key: this.#holdKey, quantity: mugs.quantity, limit: 2, line_item_id: mugs.id }];
+      case 'code':
+        return [{ key: this.#holdKey, quantity: 1, limit: 1, discount_code: singleUseCode }];
     }
   }
 
@@ -125,13 +146,16 @@ class Run {
     throw new Error(`unknown step ${step.do}`);
   }
 
-  #expected(/** @type {Entry} */ { want: status, orderId, waitsFor, soldBy, refunded = false }, /** @type {string} */ id) {
+  #expected(/** @type {Entry} */ step, /** @type {string} */ id) {
+    const { want: status, orderId, waitsFor, soldBy, refunded = false, available, paymentsPending = false } = step;
+    const subject = this.#scenario.hold === 'line' ? { line_item_id: this.#lineIds[id] } : { discount_code: singleUseCode };
     const details = {
       completed: { checkoutId: id, orderId: orderId ?? `order-${id}` },
       processing: { checkoutId: this.#ids[waitsFor] ?? id },
       'action-required': { url: verifyURL },
       declined: { message: declineMessage },
       closed: { soldBy: this.#ids[soldBy], refunded },
+      unavailable: shortageOf({ ...subject, available, payments_pending: paymentsPending }),
     };
     return { status, ...details[status] };
   }
@@ -181,10 +205,16 @@ class Run {
   }
 }
 
+/** Returns the part of a problem that describes a hold that does not fit. */
+function shortageOf(/** @type {Record<string, any>} */ { line_item_id, discount_code, available, payments_pending }) {
+  return { line_item_id, discount_code, available, payments_pending };
+}
+
 /** Returns a result in a form that can be compared. */
 function summarize(/** @type {Record<string, any>} */ result) {
   const { status, checkout } = result;
   if (status === 'completed') return { status, checkoutId: checkout.id, orderId: checkout.order_id };
+  if (status === 'unavailable') return { status, ...shortageOf(result.problem) };
   return status === 'unknown' ? { status } : result;
 }
 

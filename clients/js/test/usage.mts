@@ -1,5 +1,6 @@
 // This program must compile against the installed package.
 import { openCart, type Problem } from 'cartd-client';
+import { catalogEndpoint, quoteEndpoint, type CartHandler, type HoldInput, type PaymentProvider } from 'cartd-client/server';
 import { openCart as openShopCart } from 'cartd-client/shop';
 import { createStore } from 'idb-keyval';
 
@@ -26,3 +27,12 @@ document.body.onclick = customerCart.checkout;
 await cart.add({ quantity: 1 });
 // @ts-expect-error: there is no such problem
 '/problems/misspelt' satisfies Problem['type'];
+
+catalogEndpoint(() => ({ items: [{ sku: 'SHOE', unit_price: 9900, sales_limit: 10 }] }));
+const holds: HoldInput[] = [{ key: 'code:ONCE', quantity: 1, limit: 1, discount_code: 'ONCE' }];
+quoteEndpoint(() => ({ adjustments: [], holds }));
+
+declare const carts: CartHandler;
+declare const provider: PaymentProvider;
+const result = await carts.pay((await carts.checkout({ holds })).id, provider);
+if (result.status === 'unavailable') result.problem.payments_pending satisfies boolean | undefined;

@@ -11,6 +11,7 @@ type Schemas = components['schemas'];
 export type CatalogRequest = Schemas['CatalogRequest'];
 export type CatalogResponse = Schemas['CatalogResponse'];
 export type CatalogItem = Schemas['CatalogItem'];
+export type HoldInput = Schemas['HoldInput'];
 export type QuoteRequest = Schemas['QuoteRequest'];
 export type QuoteResponse = Schemas['QuoteResponse'];
 

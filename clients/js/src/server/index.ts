@@ -4,7 +4,7 @@ export { CartdError } from './error.js';
 export { createCartHandler } from './handler.js';
 
 export type { CookieAttributes, CookieJar, CookieOptions } from './cookies.js';
-export type { CatalogItem, CatalogRequest, CatalogResponse, EndpointOptions, QuoteRequest, QuoteResponse, WebhookEvent, WebhookHandlers } from './endpoints.js';
+export type { CatalogItem, CatalogRequest, CatalogResponse, EndpointOptions, HoldInput, QuoteRequest, QuoteResponse, WebhookEvent, WebhookHandlers } from './endpoints.js';
 export type { CartHandler, CartHandlerOptions, RouteHandler } from './handler.js';
 export type { KnownPaymentResult } from './payments.js';
 export type { Payment, PaymentProvider, PaymentRequest, PaymentResult, PaymentStatus } from './provider.js';

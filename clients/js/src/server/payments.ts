@@ -16,8 +16,8 @@ import { Deadline, segment, type Transport } from './transport.js';
 type Attempt = components['schemas']['PaymentAttempt'];
 type StoredAttempt = components['schemas']['Payment'];
 
-/** The result of a step that throws if the outcome is unknown. */
-export type KnownPaymentResult = Exclude<PaymentResult, { status: 'unknown' }>;
+/** The result of a step that starts no attempt, and throws if the outcome is unknown. */
+export type KnownPaymentResult = Exclude<PaymentResult, { status: 'unknown' | 'unavailable' }>;
 
 export interface PaymentSettings {
   transport: Transport;
@@ -128,6 +128,7 @@ export class Payments {
 
   /** Handles a 409 for a checkout that has taken no money in this call. */
   async #blocked({ problem }: CartdError): Promise<PaymentResult | undefined> {
+    if (problem.type === '/problems/hold-unavailable') return { status: 'unavailable', problem };
     if (problem.type === '/problems/payment-pending' && problem.checkout_id) {
       const other = await new Payments(this.#settings, problem.checkout_id, this.#provider).cancel();
       return other.status === 'processing' ? other : undefined;

@@ -1,5 +1,5 @@
 // The interface between `pay` and a payment provider.
-import type { Checkout, Money } from '../types.js';
+import type { Checkout, Money, Problem } from '../types.js';
 
 export interface PaymentRequest {
   checkoutId: string;
@@ -67,5 +67,11 @@ export type PaymentResult =
   | { status: 'unpaid' }
   /** This checkout cannot be paid. `soldBy` is the checkout that was sold instead, which may be this one. */
   | { status: 'closed'; soldBy?: string; refunded: boolean }
+  /**
+   * A limited product, code or other hold does not fit. Nothing was charged, and the checkout stays open. The problem may
+   * name a `line_item_id`, with the units that are `available`, or a `discount_code`. If `payments_pending` is true, the
+   * hold would fit if other payments failed, so a later `pay` may succeed.
+   */
+  | { status: 'unavailable'; problem: Problem }
   /** The shopper may have been charged. Call `resumePayment`. Calling `pay` again is safe too. */
   | { status: 'unknown'; error: unknown };

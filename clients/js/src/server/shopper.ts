@@ -1,10 +1,11 @@
 // The calls that pages and actions make for the shopper of the present request.
 import { sendOpening } from '../opening.js';
 import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, Money, Quote, ServerSnapshot, Snapshot } from '../types.js';
+import type { HoldInput } from './endpoints.js';
 import { CartdError, cartdError } from './error.js';
 import { restore } from './reminders.js';
 import { snapshotOf, type Session } from './session.js';
-import { segment } from './transport.js';
+import { segment, type Call } from './transport.js';
 
 export interface CommandOptions {
   /**
@@ -24,6 +25,12 @@ export interface CheckoutOptions extends CommandOptions {
    * empty value is ignored. Set `expectedTotal` too: a node of an older release checks only that.
    */
   quoteId?: string | null;
+  /**
+   * Holds in addition to those of the catalog and the quote endpoint. They are sent with the shop's rights, so never take
+   * them from a form. They require `expectedTotal` or `quoteId`, and exclude `context`: the checkout is for the cart as it
+   * is now. A browser can open a checkout through `routes` without them.
+   */
+  holds?: HoldInput[];
 }
 
 export interface QuotedSnapshot extends Snapshot {
@@ -124,14 +131,19 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     removeCode: async (code, options) => command('DELETE', codePath(code), undefined, options),
     update: (changes, options) => command('PATCH', '', changes, options),
 
-    async checkout({ expectedTotal, quoteId, ...options } = {}) {
+    async checkout({ expectedTotal, quoteId, holds, ...options } = {}) {
+      // cartd trusts the shop's context and lets it omit the total, but these values come from a form.
+      const hasExpectation = Boolean(quoteId) || (expectedTotal ?? null) !== null;
+      if (holds?.length && options.context) throw new TypeError('checkout: `holds` cannot be combined with `context`');
+      if (holds?.length && !hasExpectation) throw new TypeError('checkout: `holds` requires `expectedTotal` or `quoteId`');
       const session = await open('write');
       const snapshot = await session.load();
       if (!snapshot) throw cartdError(404, '/problems/cart-not-found', 'The cart is empty.');
       const expected_total = typeof expectedTotal === 'number' ? { amount: strict(expectedTotal) as number, currency: session.currency } : expectedTotal;
       const headers = headersOf(session, snapshot.context, options);
+      const path = `/carts/${snapshot.cart.id}/checkout`;
       const { body } = await sendOpening({ quote_id: quoteId || undefined, expected_total }, (opening) =>
-        session.call<Checkout>('POST', `/carts/${snapshot.cart.id}/checkout`, headers, opening));
+        (holds?.length ? openWithHolds(session, path, headers, { ...opening, holds }) : session.call<Checkout>('POST', path, headers, opening)));
       session.opened(body);
       return body;
     },
@@ -146,6 +158,15 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     logOut: async () => (await open('write')).cookies.clear(),
     restore: async (code) => restore(await open('write'), code),
   };
+}
+
+/**
+ * Opens a checkout with the shop's rights, which holds require, so the caller must have loaded the cart as the shopper. It
+ * returns the checkout as the shopper sees it, because the opening's response has the holds and the private metadata.
+ */
+async function openWithHolds(session: Session, path: string, headers: Call['headers'], body: object) {
+  const opened = await session.transport.call<Checkout>({ method: 'POST', path, headers, body, asShop: true, deadline: session.deadline });
+  return session.call<Checkout>('GET', `/checkouts/${opened.body.id}`, session.credentials);
 }
 
 async function quote(session: Session, { cart: { id }, context }: Snapshot): Promise<QuotedSnapshot> {
