@@ -10,6 +10,12 @@ import (
 // Prefix starts every SKU of the sample shop.
 const Prefix = "SAMPLE-"
 
+// LimitedSKU is the only product with a sales limit.
+const LimitedSKU = Prefix + "PRINT"
+
+// InitialLimit is the sales limit of [LimitedSKU] until [Shop.SetLimit] changes it.
+const InitialLimit = 1
+
 // TTL is how long nodes may cache a price. It is short, so that a visitor soon sees the end of the sale.
 const TTL = time.Second
 
@@ -53,10 +59,12 @@ var products = map[string]product{
 	"SUNGLASSES": {title: "Sunglasses", price: 5900},
 	"HONEY":      {title: "Honey, 250 g", price: 790},
 	"PENCILS":    {title: "Three pencils", price: 450},
+	"PRINT":      {title: "Signed print", price: 4900},
 }
 
 // lookup lists each requested product once. It omits the options, so that a product's stock covers all its variants.
-func lookup(r shop.CatalogRequest, sale bool) shop.CatalogResponse {
+// limit is the sales limit of [LimitedSKU].
+func lookup(r shop.CatalogRequest, sale bool, limit int64) shop.CatalogResponse {
 	response := shop.CatalogResponse{TTL: new(int(TTL.Seconds()))}
 	listed := make(map[string]bool)
 	for _, item := range r.Items {
@@ -73,6 +81,9 @@ func lookup(r shop.CatalogRequest, sale bool) shop.CatalogResponse {
 		}
 		if p.stock > 0 {
 			listing.MaxQuantity = &p.stock
+		}
+		if item.SKU == LimitedSKU {
+			listing.SalesLimit = &limit
 		}
 		response.Items = append(response.Items, listing)
 	}

@@ -26,6 +26,7 @@ type Shop struct {
 	serving     sync.WaitGroup
 
 	saleEnded, down atomic.Bool
+	limit           atomic.Int64
 }
 
 // Start starts a shop on a free loopback port, with a random secret. The caller must close it.
@@ -33,13 +34,14 @@ func Start() (*Shop, error) {
 	key := make([]byte, 32)
 	rand.Read(key)
 	s := &Shop{secret: "whsec_" + base64.StdEncoding.EncodeToString(key)}
+	s.limit.Store(InitialLimit)
 	endpoints, err := shop.NewEndpoints(s.secret)
 	if err != nil {
 		return nil, err
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/catalog", endpoints.Catalog(func(_ context.Context, r shop.CatalogRequest) (shop.CatalogResponse, error) {
-		return lookup(r, !s.saleEnded.Load()), nil
+		return lookup(r, !s.saleEnded.Load(), s.limit.Load()), nil
 	}))
 	mux.Handle("/quote", endpoints.Quote(func(_ context.Context, r shop.QuoteRequest) (shop.QuoteResponse, error) {
 		return quote(r.Cart), nil
@@ -79,6 +81,9 @@ func (s *Shop) Secret() string { return s.secret }
 
 // SetSale starts or ends the sale. Nodes may use the previous price for up to [TTL].
 func (s *Shop) SetSale(on bool) { s.saleEnded.Store(!on) }
+
+// SetLimit sets the sales limit of [LimitedSKU], which includes past sales. Nodes may use the previous limit for up to [TTL].
+func (s *Shop) SetLimit(limit int64) { s.limit.Store(limit) }
 
 // SetDown makes both endpoints respond with 503, or brings them back.
 func (s *Shop) SetDown(down bool) { s.down.Store(down) }

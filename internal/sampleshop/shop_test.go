@@ -27,13 +27,30 @@ func TestLookup(t *testing.T) {
 			{SKU: "SAMPLE-PLANT", Title: "Rubber plant", UnitPrice: price},
 			{SKU: "SAMPLE-BACKPACK", Title: "Day pack", UnitPrice: 7900, MaxQuantity: new(int64(3))},
 		}
-		if got := lookup(request, sale).Items; !reflect.DeepEqual(got, want) {
+		if got := lookup(request, sale, InitialLimit).Items; !reflect.DeepEqual(got, want) {
 			t.Errorf("sale %t: got %+v, want %+v", sale, got, want)
 		}
 	}
 	request.Currency = "USD"
-	if got := lookup(request, true).Items; len(got) > 0 {
+	if got := lookup(request, true, InitialLimit).Items; len(got) > 0 {
 		t.Errorf("in USD: got %+v, want nothing", got)
+	}
+}
+
+// TestOnlyOneProductIsLimited protects programs that buy the other products with --dev, any number of times.
+func TestOnlyOneProductIsLimited(t *testing.T) {
+	request := shop.CatalogRequest{Currency: "EUR"}
+	for name := range products {
+		request.Items = append(request.Items, shop.Item{SKU: Prefix + name})
+	}
+	limits := make(map[string]int64)
+	for _, p := range lookup(request, true, 7).Items {
+		if p.SalesLimit != nil {
+			limits[p.SKU] = *p.SalesLimit
+		}
+	}
+	if want := map[string]int64{"SAMPLE-PRINT": 7}; !maps.Equal(limits, want) {
+		t.Errorf("got the limits %v, want %v", limits, want)
 	}
 }
 

@@ -15,6 +15,7 @@ import { pictures } from './pictures.js';
  * @property {number} price in cents
  * @property {number} [regular] the sample shop's price after its sale has ended
  * @property {number} [stock] the sample shop's stock, if it is limited
+ * @property {boolean} [limited] whether the sample shop sets a sales limit
  * @property {(colour: string) => VNode} draw
  * @property {string} colour the picture's color if the shopper has not chosen one
  * @property {Record<string, string[]>} options the values of each option, with the default first
@@ -60,13 +61,14 @@ const listed = [
   { sku: 'SUNGLASSES', title: 'Sunglasses', price: 5900, draw: pictures.sunglasses, colour: red, options: {} },
   { sku: 'HONEY', title: 'Honey, 250 g', price: 790, draw: pictures.honey, colour: blue, options: {} },
   { sku: 'PENCILS', title: 'Three pencils', price: 450, draw: pictures.pencils, colour: red, options: {} },
+  { sku: 'PRINT', title: 'Signed print', price: 4900, limited: true, draw: pictures.print, colour: blue, options: {} },
 ];
 
 /** The prefix that sends a SKU to the sample shop. */
 export const prefix = 'SAMPLE-';
 
 /** @type {Product[]} */
-export const products = listed.map((product) => (sampleShop ? { ...product, sku: prefix + product.sku } : { ...product, regular: undefined, stock: undefined }));
+export const products = listed.map((product) => (sampleShop ? { ...product, sku: prefix + product.sku } : { ...product, regular: undefined, stock: undefined, limited: undefined }));
 
 const bySKU = new Map(listed.map(({ sku }, i) => [sku, products[i]]));
 

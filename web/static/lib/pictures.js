@@ -240,6 +240,12 @@ export const pictures = {
   pencils: (c) => html`
     ${pencil(20, 18, c)}${pencil(40, 10, gold)}${pencil(60, 22, '#4b87b3')}`,
 
+  print: (c) => html`
+    ${solid(wood, box(20, 12, 56, 68, 2), 3)}
+    ${flat(paper, box(25, 17, 46, 58))}${flat(c, box(30, 22, 36, 40))}
+    ${flat(gold, disc(56, 33, 5))}${flat(leaf, 'M30 62V52l11-13 12 15 5-5 8 8v5z')}
+    ${stroke(ink, 1.2, 'M52 70l3-4 1 4 3-2 6 1')}`,
+
   headphones: (c) => html`
     ${stroke(rod, 6, 'M20 58V46a28 28 0 0 1 56 0v12')}
     ${stroke(c, 6, 'M30 24a28 28 0 0 1 36 0')}

@@ -108,6 +108,7 @@ function Offer(/** @type {{ product: Product, replica: Replica | null }} */ { pr
           </select>`)}
         ${product.regular && html`<small>was <s>${money(product.regular, currency)}</s></small>`}
         ${product.stock && html`<small>${product.stock} left</small>`}
+        ${product.limited && html`<small>limited edition</small>`}
         <button aria-label=${`Add ${product.title}`} disabled=${!replica} onClick=${() => replica?.add(product, chosen.value)}>Add</button>
       </div>
     </li>`;
