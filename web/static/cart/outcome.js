@@ -11,6 +11,10 @@ import { charged, placeOf } from './till.js';
 /** @import { ComponentChildren } from '../vendor/preact.js' */
 /** @import { Outcome as Result, Till } from './till.js' */
 
+/** Returns a sentence for each reason, each followed by a space. */
+const sentencesOf = (/** @type {Extract<Result, { reasons: unknown }>} */ { reasons, lines }) =>
+  reasons.map((reason) => html`${sentenceOf(reason, lines.map(lineOf))} `);
+
 /** @returns {[title: string, words: ComponentChildren]} */
 function wordsFor(/** @type {Result} */ outcome) {
   switch (outcome.is) {
@@ -23,7 +27,9 @@ function wordsFor(/** @type {Result} */ outcome) {
     case 'repriced':
       return ['Not sold: the total had changed', `The button said ${price(outcome.was)}, but the total is now ${price(outcome.now)}. Nothing was charged.`];
     case 'blocked':
-      return ['Not sold yet', outcome.reasons.map((reason) => html`${sentenceOf(reason, outcome.lines.map(lineOf))} `)];
+      return ['Not sold yet', sentencesOf(outcome)];
+    case 'limited':
+      return ['Not available', html`${sentencesOf(outcome)}Nothing was charged.`];
     case 'unpriced':
       return ['Not sold: there is no total', 'The shop’s back end is not responding. You can still change the cart.'];
     case 'declined':

@@ -11,7 +11,7 @@ import { newKey, read, send } from '../lib/api.js';
  * @typedef {{ is: 'ordered' | 'ordered already', order: Order }
  *   | { is: 'changed' | 'unavailable' | 'unpriced' | 'declined' }
  *   | { is: 'repriced', was: Money, now: Money }
- *   | { is: 'blocked', reasons: QuoteMessage[], lines: Checkout['line_items'] }
+ *   | { is: 'blocked' | 'limited', reasons: QuoteMessage[], lines: Checkout['line_items'] }
  *   | { is: 'paying', cancel: () => void }
  *   | { is: 'withdrawn', lines: Checkout['line_items'] }
  *   | { is: 'unconfirmed', again: () => void }
@@ -20,6 +20,13 @@ import { newKey, read, send } from '../lib/api.js';
 
 /** @returns {Problem} */
 const problemOf = (/** @type {any} */ error) => error.problem ?? { detail: error.message };
+
+/**
+ * Converts the problem hold-unavailable to the message that opening a checkout would have returned.
+ * @returns {QuoteMessage}
+ */
+const holdMessageOf = (/** @type {Problem} */ { detail, line_item_id, available, payments_pending }) =>
+  ({ code: 'hold_unavailable', severity: 'error', detail, line_item_id, available, payments_pending });
 
 /** Returns the place name encoded in an order's id, if any. */
 export const placeOf = (/** @type {Order} */ { order_id }) => order_id?.split('@')[1];
@@ -70,7 +77,7 @@ export class Till {
    * outcome is unknown. Every step is safe to repeat.
    * @returns {Promise<Outcome>}
    */
-  async #sell(/** @type {Checkout} */ { id, cart_id, total }, /** @type {() => boolean | Promise<boolean>} */ charge, /** @type {string} */ order_id) {
+  async #sell(/** @type {Checkout} */ { id, cart_id, total, line_items }, /** @type {() => boolean | Promise<boolean>} */ charge, /** @type {string} */ order_id) {
     /** @type {Problem | undefined} */
     let problem;
     try {
@@ -85,6 +92,7 @@ export class Till {
       problem = problemOf(error);
     }
     if (problem?.type === '/problems/payment-pending') return this.#paying(problem);
+    if (problem?.type === '/problems/hold-unavailable') return { is: 'limited', reasons: [holdMessageOf(problem)], lines: line_items };
     void (await this.#replica.client).refresh();
     const sale = problem?.sold_by ? await read(`${this.#base()}/v1/checkouts/${problem.sold_by}`) : { id, cart_id };
     const order = (await this.#orders(sale.cart_id)).find(({ id }) => id === sale.id);
@@ -120,7 +128,8 @@ export class Till {
     const order = (await this.#orders(id).catch(() => [])).at(-1);
     if (order && Date.parse(order.completed_at ?? '') > Date.parse(updated_at)) return { is: 'ordered already', order };
     const reasons = quote?.messages.filter(({ severity, code }) => severity === 'error' && code !== 'price_missing') ?? [];
-    if (cart && reasons.length > 0) return { is: 'blocked', reasons, lines: cart.line_items };
+    const limited = reasons.some(({ code }) => code === 'hold_unavailable');
+    if (cart && reasons.length > 0) return { is: limited ? 'limited' : 'blocked', reasons, lines: cart.line_items };
     return was && quote?.total && quote.total.amount !== was.amount ? { is: 'repriced', was, now: quote.total } : { is: 'changed' };
   }
 
