@@ -289,6 +289,7 @@ linters:
             - cartd/cart$
             - cartd/cart/quote$
             - cartd/cart/rules$
+            - cartd/internal/hold$
             - github.com/standard-webhooks/standard-webhooks/libraries/go
             - go.opentelemetry.io/otel
             - golang.org/x/time/rate
@@ -366,6 +367,7 @@ linters:
             - cartd/internal/cartload/checker$
             - cartd/internal/cartload/cartclient$
             - cartd/internal/demo
+            - cartd/internal/hold$
             - cartd/internal/keyfile$
             - cartd/internal/node$
             - cartd/internal/sampleshop$
@@ -420,6 +422,7 @@ linters:
             - "!${config-path}/internal/catalog/**"
             - "!${config-path}/internal/cli/**"
             - "!${config-path}/internal/demo/**"
+            - "!${config-path}/internal/hold/**"
             - "!${config-path}/internal/jwtauth/**"
             - "!${config-path}/internal/keyfile/**"
             - "!${config-path}/internal/logpos/**"

@@ -123,10 +123,11 @@ func TestInvalidHoldsOpenNothing(t *testing.T) {
 	m, c := openPricedShop(t)
 	const valid = `{"key":"k","quantity":1,"limit":1}`
 	for list, pointer := range map[string]string{
-		`{"key":"k","quantity":1,"limit":-1}`:                                                "/holds/0/limit",
-		`{"key":"k","quantity":1}`:                                                           "/holds/0/limit",
-		`{"key":"k","quantity":1.5,"limit":9}`:                                               "/holds/0/quantity",
-		`{"key":"","quantity":1,"limit":1}`:                                                  "/holds/0/key",
+		`{"key":"k","quantity":1,"limit":-1}`:  "/holds/0/limit",
+		`{"key":"k","quantity":1}`:             "/holds/0/limit",
+		`{"key":"k","quantity":1.5,"limit":9}`: "/holds/0/quantity",
+		`{"key":"","quantity":1,"limit":1}`:    "/holds/0/key",
+
 		fmt.Sprintf(`{"key":%q,"quantity":1,"limit":1}`, strings.Repeat("k", hold.MaxKey+1)): "/holds/0/key",
 		fmt.Sprintf(`{"key":"k","quantity":1,"limit":1,"line_item_id":%q}`, c.ID):            "/holds/0/line_item_id",
 		strings.Repeat(valid+",", hold.MaxExtra+1) + valid:                                   "/holds",

@@ -67,7 +67,7 @@ func TestHoldUsageOfAKeyThatNeedsEscaping(t *testing.T) {
 		}
 		s := newSale(t, server)
 		for range 2 {
-			s.pay(server.openCheckoutsWith(1, euros(1400), holdsOf)[0], shop.StatePaid, shop.Completed)
+			s.pay(server.openCheckoutsWith(1, euros(900), holdsOf)[0], shop.StatePaid, shop.Completed)
 		}
 		s.pay(server.openCheckoutsWith(1, euros(1400), holdsOf)[0], shop.StateProcessing, shop.Processing)
 
