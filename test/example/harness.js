@@ -1,6 +1,7 @@
 // Starts the built shop, the stand-in for Stripe and a browser. example_test.go starts cartd and sets the environment.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
+import { createHmac, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -10,7 +11,7 @@ import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { startStripeStandIn } from '../../examples/nextjs/scripts/stripe-stand-in.js';
 
-const { SHOP_URL, CARTD_URL, CARTD_PIDS, CARTD_API_KEY, STRIPE_STAND_IN_PORT, CHROMIUM, SCREENSHOTS } = process.env;
+const { SHOP_URL, CARTD_URL, CARTD_PIDS, CARTD_API_KEY, CARTD_WEBHOOK_SECRET, STRIPE_STAND_IN_PORT, CHROMIUM, SCREENSHOTS } = process.env;
 const cwd = fileURLToPath(new URL('../../examples/nextjs', import.meta.url));
 
 /** How long to wait for anything, in ms. It is long because other tests may be loading the machine. */
@@ -55,6 +56,18 @@ export const changeProduct = (...args) => promisify(execFile)('node', ['scripts/
 /** Reads a checkout with the shop's key, from a node that no scenario kills. */
 export const readCheckout = async (id) =>
   (await fetch(`${CARTD_URL.split(',').at(-1)}/v1/checkouts/${id}`, { headers: { Authorization: `Bearer ${CARTD_API_KEY}` } })).json();
+
+/** Sends the shop a signed event about a checkout, as cartd does. */
+export async function sendWebhook(/** @type {string} */ type, /** @type {object} */ checkout) {
+  const id = randomUUID();
+  const seconds = Math.floor(Date.now() / 1000);
+  const body = JSON.stringify({ type, timestamp: new Date(), data: checkout });
+  const key = Buffer.from(CARTD_WEBHOOK_SECRET.replace('whsec_', ''), 'base64');
+  const signature = createHmac('sha256', key).update(`${id}.${seconds}.${body}`).digest('base64');
+  const headers = { 'webhook-id': id, 'webhook-timestamp': `${seconds}`, 'webhook-signature': `v1,${signature}` };
+  const response = await fetch(`${SHOP_URL}/api/cartd/webhook`, { method: 'POST', headers, body });
+  assert.equal(response.status, 204);
+}
 
 /**
  * Declares a test. `body` gets a function that opens the shop on a new device. The test also fails if a page throws,

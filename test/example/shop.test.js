@@ -1,8 +1,8 @@
 // The scenarios share one shop and one region, and run in order. The last ones kill and stop nodes.
 import assert from 'node:assert/strict';
-import { changeProduct, eventually, look, nodes, readCheckout, scenario, shop, stripe } from './harness.js';
+import { changeProduct, eventually, look, nodes, readCheckout, scenario, sendWebhook, shop, stripe } from './harness.js';
 
-const [mug, teapot, sencha, kettle, bowl] = ['Stoneware mug', 'Round teapot', 'Sencha tin', 'Copper kettle', 'Matcha bowl'];
+const [mug, teapot, sencha, kettle, bowl, honey] = ['Stoneware mug', 'Round teapot', 'Sencha tin', 'Copper kettle', 'Matcha bowl', 'Heather honey'];
 const noScript = { javaScriptEnabled: false };
 
 const press = (page, name) => page.getByRole('button', { name }).click();
@@ -155,7 +155,6 @@ scenario('a price change between the cart and the payment', async (visit) => {
   // The page must not learn of the change before the shopper pays.
   await page.route('**/quote', (route) => route.abort());
   await changeProduct('BOWL', '--price', '2600');
-  await new Promise((resolve) => setTimeout(resolve, 2200)); // The catalog's ttl is 2 s.
   await pay(page, 2890);
   await see(page, /Your order has changed, so we did not start this payment.* The total is €30\.90\./);
   await page.unroute('**/quote');
@@ -370,6 +369,57 @@ scenario('the stock limit rejects an add', async (visit) => {
   await add(page, kettle);
   await see(page, 'Sorry, we have only 2 of those.');
   await badge(page, 2);
+});
+
+scenario('the last unit and a single-use code are sold once', async (visit) => {
+  await changeProduct('HONEY', '--stock', '1');
+  // Without JavaScript, a payment page cannot learn of another shopper's purchase before its form is sent.
+  const reachPayment = async (/** @type {string} */ title, /** @type {string=} */ code) => {
+    const page = await visit(noScript);
+    await add(page, title);
+    await page.waitForURL('/cart');
+    if (code) {
+      await page.getByPlaceholder('Discount code').fill(code);
+      await press(page, 'Apply');
+      await see(page, 'First cup, 20% off');
+    }
+    await follow(page, 'Check out');
+    await enterDelivery(page);
+    return page;
+  };
+  const leaver = await reachPayment(honey);
+  const buyer = await reachPayment(honey, 'FIRSTCUP');
+  const latecomer = await reachPayment(honey);
+  const codeUser = await reachPayment(mug, 'firstcup');
+
+  await pay(leaver, 1240, 'Needs 3-D Secure');
+  await see(leaver, 'Approve €12.40?');
+  const abandoned = latestIntent();
+  await pay(buyer, 1090); // 7.50 − 1.50 + 4.90
+  await see(buyer.getByRole('alert'), /Heather honey: .* try again in a few minutes/);
+  assert.equal(latestIntent(), abandoned);
+  await look(buyer, 'try-again');
+
+  // The nodes would send this event only after an hour.
+  await sendWebhook('checkout.expired', await readCheckout(abandoned.metadata.checkout_id));
+  assert.equal(abandoned.status, 'canceled');
+  await pay(buyer, 1090);
+  await buyer.waitForURL('/orders/*');
+  await eventually(async () => {
+    await buyer.reload(); // The page cannot update itself when the order has been saved.
+    assert.match(await buyer.innerText('main'), /Thank you!/);
+  });
+  const checkout = await expectOrder(buyer, 1090);
+  await sendWebhook('checkout.completed', checkout); // A repeated event must not book the unit again.
+  assert.match((await changeProduct('HONEY')).stdout, /stock: 0, booked: 1\b/);
+
+  const payments = stripe.intents.size;
+  await pay(latecomer, 1240);
+  await see(latecomer.getByRole('alert'), 'Heather honey: Sorry, that is sold out.');
+  await look(latecomer, 'sold-out');
+  await pay(codeUser, 1610);
+  await see(codeUser.getByRole('alert'), 'The code firstcup has already been used.');
+  assert.equal(stripe.intents.size, payments);
 });
 
 scenario('every form works without JavaScript', async (visit) => {

@@ -5,7 +5,7 @@ import { revalidatePath } from 'next/cache';
 import { redirect } from 'next/navigation';
 import { endSession, startSession } from '@/lib/auth';
 import { carts } from '@/lib/carts';
-import { format, tooMany } from '@/lib/text';
+import { describeShortage, format, tooMany } from '@/lib/text';
 import { stripePayments } from '@/lib/stripe';
 
 type Message = string | undefined;
@@ -19,9 +19,12 @@ async function attempt(work: () => Promise<Message>) {
     return await work();
   } catch (error) {
     if (!(error instanceof CartdError)) throw error;
-    const { type, quote, detail, max_quantity } = error.problem;
+    const { type, cart, quote, detail, max_quantity } = error.problem;
     if (max_quantity !== undefined) return tooMany(max_quantity);
     if (type === '/problems/checkout-conflict' && quote) {
+      // The stock already shows a sale once its order is saved. Until then, only the hold does.
+      const shortage = quote.messages.find(({ code }) => code === 'hold_unavailable' || code === 'quantity_unavailable');
+      if (shortage) return describeShortage({ available: shortage.max_quantity, ...shortage }, cart?.line_items ?? []);
       const total = quote.total ? ` The total is ${format(quote.total)}.` : '';
       return `Your order has changed, so we did not start this payment. Check the items and the address.${total}`;
     }
@@ -62,6 +65,8 @@ export async function pay(_: Message, form: FormData) {
         return result.message ?? 'The payment was declined. Try another way to pay.';
       case 'unpaid':
         return 'The payment did not go through. Try again.';
+      case 'unavailable':
+        return describeShortage(result.problem, checkout.line_items);
       case 'action-required':
         redirect(result.url);
       case 'processing':

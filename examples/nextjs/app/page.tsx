@@ -18,7 +18,7 @@ export default function Products() {
             <p className="muted">{product.description}</p>
             <div className="buy">
               <strong>{format({ amount: product.price })}</strong>
-              {product.stock ? (
+              {product.stock > 0 ? (
                 <AddButton sku={product.sku} preview={{ title: product.title, image_url: imageOf(product), unit_price: { amount: product.price, currency: 'EUR' } }} />
               ) : (
                 <span className="muted">Sold out</span>

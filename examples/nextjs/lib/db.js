@@ -10,7 +10,7 @@ const schema = `
   CREATE TABLE IF NOT EXISTS orders (number INTEGER PRIMARY KEY, checkout_id TEXT UNIQUE, checkout TEXT);
   CREATE TABLE IF NOT EXISTS reminders (event_id TEXT PRIMARY KEY);
 
-  INSERT OR IGNORE INTO products VALUES
+  INSERT OR IGNORE INTO products (sku, title, description, price, stock) VALUES
     ('MUG', 'Stoneware mug', 'Glazed by hand, 350 ml', 1400, 500),
     ('TEAPOT', 'Round teapot', 'Four cups, with a steel strainer', 3900, 500),
     ('SENCHA', 'Sencha tin', 'Spring harvest, 100 g', 1250, 500),
@@ -29,5 +29,8 @@ export function db() {
   mkdirSync(directory, { recursive: true });
   const opened = new sqlite.Database(join(directory, 'shop.db'));
   opened.exec(`PRAGMA busy_timeout = 2000; ${schema}`);
+  // `booked` counts the units of saved orders. It is added separately, because an existing database may not have it.
+  const hasBooked = opened.get("SELECT 1 FROM pragma_table_info('products') WHERE name = 'booked'");
+  if (!hasBooked) opened.exec('ALTER TABLE products ADD COLUMN booked INTEGER NOT NULL DEFAULT 0');
   return (database = opened);
 }

@@ -1,13 +1,18 @@
 import type { Checkout } from 'cartd-client/server';
 import { db } from './db';
 
-/** Records a sale and reduces the stock. A repeated call does nothing, because a webhook can arrive twice. */
+/**
+ * Records a sale, and moves its units from `stock` to `booked`. Their sum is the sales limit and must not change, so the
+ * stock becomes negative if it was lowered during the payment. A repeated call does nothing, because a webhook can arrive twice.
+ */
 export function saveOrder(checkout: Checkout) {
   db().exec('BEGIN IMMEDIATE');
   try {
     const { changes } = db().run('INSERT OR IGNORE INTO orders (checkout_id, checkout) VALUES (?, ?)', [checkout.id, JSON.stringify(checkout)]);
-    for (const { sku, quantity } of changes ? checkout.line_items : []) {
-      db().run('UPDATE products SET stock = max(stock - ?, 0) WHERE sku = ?', [quantity, sku]);
+    const holds = changes ? checkout.holds : [];
+    for (const { key, quantity } of holds ?? []) {
+      if (!key?.startsWith('sku:')) continue;
+      db().run('UPDATE products SET stock = stock - ?, booked = booked + ? WHERE sku = ?', [quantity, quantity, key.slice('sku:'.length)]);
     }
     db().exec('COMMIT');
   } catch (error) {

@@ -15,10 +15,17 @@ export const shippingOptions = [
 export function price(cart: Cart): QuoteResponse {
   const adjustments: QuoteResponse['adjustments'] = [];
   const messages: QuoteResponse['messages'] = [];
+  const holds: QuoteResponse['holds'] = [];
 
   const welcome = cart.discount_codes.find((code) => code.toUpperCase() === 'WELCOME10');
   if (welcome) adjustments.push({ type: 'discount', label: 'Welcome, 10% off', amount: -Math.round(cart.subtotal.amount / 10), discount_code: welcome });
-  for (const code of cart.discount_codes.filter((code) => code !== welcome)) {
+  const firstCup = cart.discount_codes.find((code) => code.toUpperCase() === 'FIRSTCUP');
+  if (firstCup) {
+    adjustments.push({ type: 'discount', label: 'First cup, 20% off', amount: -Math.round(cart.subtotal.amount / 5), discount_code: firstCup });
+    // Only one order can ever use this code. cartd compares keys exactly, so the key does not follow the shopper's spelling.
+    holds.push({ key: 'code:FIRSTCUP', quantity: 1, limit: 1, discount_code: firstCup });
+  }
+  for (const code of cart.discount_codes.filter((code) => code !== welcome && code !== firstCup)) {
     messages.push({ code: 'discount_code_invalid', severity: 'info', discount_code: code, detail: `The code ${code} gives no discount.` });
   }
 
@@ -36,5 +43,5 @@ export function price(cart: Cart): QuoteResponse {
   if (!(cart.email && shipping && country && address?.name && address.line1 && address.postal_code && address.city)) {
     messages.push({ code: 'delivery_missing', severity: 'error', detail: 'Enter your email and address, and choose a shipping option.' });
   }
-  return { adjustments, shipping_options: shippingOptions, messages };
+  return { adjustments, shipping_options: shippingOptions, messages, holds };
 }

@@ -1,7 +1,7 @@
 import { db } from './db';
 import { shopURL } from './settings';
 
-export type Product = { sku: string; title: string; description: string; price: number; stock: number };
+export type Product = { sku: string; title: string; description: string; price: number; stock: number; booked: number };
 
 export const allProducts = () => db().all('SELECT * FROM products ORDER BY rowid') as Product[];
 

@@ -1,4 +1,4 @@
-import type { Quote } from 'cartd-client';
+import type { Problem, Quote } from 'cartd-client';
 
 const euros = new Intl.NumberFormat('en', { style: 'currency', currency: 'EUR' });
 
@@ -6,6 +6,17 @@ const euros = new Intl.NumberFormat('en', { style: 'currency', currency: 'EUR' }
 export const format = (money?: { amount: number } | null) => (money ? euros.format(money.amount / 100) : '…');
 
 export const tooMany = (stock: number) => (stock ? `Sorry, we have only ${stock} of those.` : 'Sorry, that is sold out.');
+
+type Shortage = Pick<Problem, 'line_item_id' | 'discount_code' | 'available' | 'payments_pending'>;
+
+/** Explains why a payment cannot start for one of `lines`, or for a single-use code. */
+export function describeShortage({ line_item_id, discount_code, available, payments_pending }: Shortage, lines: { id: string; title?: string | null }[]) {
+  if (discount_code && payments_pending) return `The code ${discount_code} is being used in another payment. Remove it, or try again in a few minutes.`;
+  if (discount_code) return `The code ${discount_code} has already been used. Remove it from your cart.`;
+  const title = lines.find(({ id }) => id === line_item_id)?.title ?? 'One of your items';
+  if (payments_pending) return `${title}: Other shoppers are paying for the last ones. Please try again in a few minutes.`;
+  return `${title}: ${tooMany(available ?? 0)}`;
+}
 
 /** Returns a quote's message in the shop's words. */
 export function describe({ code, severity, detail, was, now, discount_code }: Quote['messages'][number]) {

@@ -8,7 +8,7 @@ if (positionals.length !== 1 || !Object.values(values).every((value) => /^\d{1,9
   process.exit(2);
 }
 const [product] = db().all(
-  'UPDATE products SET price = coalesce(?, price), stock = coalesce(?, stock) WHERE sku = ? RETURNING sku, price, stock',
+  'UPDATE products SET price = coalesce(?, price), stock = coalesce(?, stock) WHERE sku = ? RETURNING sku, price, stock, booked',
   [values.price ?? null, values.stock ?? null, positionals[0]],
 );
 console.log(product ?? `There is no product ${positionals[0]}.`);

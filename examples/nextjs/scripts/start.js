@@ -78,6 +78,7 @@ serve('cartd', cartd, 'serve',
   '--quote-url', `${shop}/api/cartd/quote`,
   '--webhook-url', `${shop}/api/cartd/webhook`,
   '--abandoned-after', '1m',
+  '--checkout-ttl', '10m', // how long an abandoned payment keeps its units
 );
 Object.assign(env, { SHOP_URL: shop, CARTD_URL: `http://127.0.0.1:${cartdPort}`, CARTD_API_KEY: apiKey, CARTD_WEBHOOK_SECRET: webhookSecret });
 

@@ -7,7 +7,7 @@ export const POST = catalogEndpoint(({ items }) => ({
     title: product.title,
     image_url: imageOf(product),
     unit_price: product.price,
-    max_quantity: product.stock,
+    max_quantity: Math.max(product.stock, 0), // warns early, when the shopper adds too many
+    sales_limit: product.stock + product.booked, // exact, even while a sale's webhook is late; see `saveOrder`
   })),
-  ttl: 2, // seconds; short, so that you see a new price at once
 }));

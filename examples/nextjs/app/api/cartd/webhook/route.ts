@@ -6,6 +6,7 @@ import { stripePayments } from '@/lib/stripe';
 
 export const POST = webhookEndpoint({
   'checkout.completed': saveOrder,
+  // An abandoned payment keeps its units and its code from other shoppers until it is canceled.
   'checkout.expired': ({ id }) => carts.cancelPayment(id, stripePayments()),
   'cart.abandoned': sendReminder,
 });
