@@ -209,5 +209,6 @@ test('an edit does not reach the next shopper if a tab of the previous release l
   const cart = await open(t, { ...options, credentials: () => undefined });
   assert.ok(!cart.current.email);
   await cart.refresh();
+  await until(() => cart.refused.length); // the client reports leftover commands from a timer, which a response can overtake
   assert.deepEqual([cart.key, cart.current.email, cart.refused], [old.key, null, ['cart-replaced']]);
 });
