@@ -25,5 +25,6 @@
 //     (rows.js), the merge receipt (merge.js), the timeline and the "why" drawer.
 //
 // lib/demo.js also reports and controls the state of regions, nodes and links. The map and load views display that
-// state, and play.js uses it to run the scenarios in tour.js.
+// state, and play.js uses it to run the scenarios in tour.js. The race view buys the sample shop's limited product
+// with a separate cart in each region (shop/race.js).
 package web

@@ -47,7 +47,9 @@ func Handler(o Options, next http.Handler) http.Handler {
 	page := sync.OnceValue(func() view { return embedded().page(o, script, policy) })
 	views := map[string]func() view{"/": page}
 	if o.Demo {
-		views["/login"], views["/map"], views["/load"], views["/tour"] = page, page, page, page
+		for _, path := range []string{"/login", "/race", "/map", "/load", "/tour"} {
+			views[path] = page
+		}
 	} else {
 		views["/docs"] = sync.OnceValue(func() view { return docs().page(o, "/docs.js", docsPolicy) })
 	}

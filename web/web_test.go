@@ -80,6 +80,7 @@ func TestPaths(t *testing.T) {
 		{"GET", "/?cart=x", 200, 200},
 		{"POST", "/", 405, 405},
 		{"GET", "/login", 418, 200},
+		{"GET", "/race", 418, 200},
 		{"GET", "/map", 418, 200},
 		{"GET", "/load", 418, 200},
 		{"GET", "/tour", 418, 200},

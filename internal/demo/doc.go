@@ -4,7 +4,7 @@
 // network), which has realistic latencies between regions. The cluster can kill, pause and restart nodes. Package
 // history records the deltas that nodes exchange, and package load runs background shoppers. All regions share one
 // ledger, which a region cannot reach while it is cut off. They also share the back end of package sampleshop, which
-// the visitor can take down.
+// the visitor can take down or restock.
 //
 // [Cluster.Handler] serves the demo page and its API. /demo/nodes/NODE/ proxies to a node's real listener, and the rest
 // of /demo/ inspects and changes the cluster. Each browser tab has one event stream. It carries the cluster's state at

@@ -1,12 +1,14 @@
 package demo
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
 
 	"cartd/internal/base/retry"
+	"cartd/internal/hold"
 	"cartd/internal/node"
 	"cartd/internal/sampleshop"
 	"cartd/internal/webhook"
@@ -14,8 +16,9 @@ import (
 
 // ShopState describes the sample shop's back end.
 type ShopState struct {
-	Sale bool `json:"sale"`
-	Down bool `json:"down"`
+	Sale  bool  `json:"sale"`
+	Down  bool  `json:"down"`
+	Limit int64 `json:"limit"` // the sales limit of the limited product
 }
 
 // backEnd is the sample shop, which all nodes ask for prices and totals. A region that is cut off still reaches it, as
@@ -37,7 +40,7 @@ func startBackEnd() (*backEnd, error) {
 		return nil, errors.Join(err, shop.Close())
 	}
 	b := &backEnd{Shop: shop, secrets: secrets}
-	b.state.Store(&ShopState{Sale: true})
+	b.state.Store(&ShopState{Sale: true, Limit: sampleshop.InitialLimit})
 	return b, nil
 }
 
@@ -47,12 +50,20 @@ func (b *backEnd) configure(c *node.Shop) {
 	c.Sample = &node.SampleShop{Sells: sampleshop.Sells, Secrets: b.secrets}
 }
 
-// patchShop starts or ends the sale, and takes the back end down or brings it back. It reports the change only once the
-// nodes' cached prices have expired, so that the visitor's next click shows its effect.
+// restockedLimit returns the sales limit that leaves exactly one unit of the limited product. It reads the ledger, which
+// also has the sales of earlier runs, and payments that a closed page left pending.
+func (c *Cluster) restockedLimit(ctx context.Context) (int64, error) {
+	usage, err := c.ledger.HoldUsage(ctx, hold.HashOf(hold.SKUKey(sampleshop.LimitedSKU)))
+	return usage.Sold + usage.Pending + 1, err
+}
+
+// patchShop starts or ends the sale, takes the back end down or brings it back, and restocks the limited product. It reports
+// the change only once the nodes' cached products have expired, so that the visitor's next click shows its effect.
 func (c *Cluster) patchShop(w http.ResponseWriter, r *http.Request) {
 	var body struct {
-		Sale *bool `json:"sale"`
-		Down *bool `json:"down"`
+		Sale    *bool `json:"sale"`
+		Down    *bool `json:"down"`
+		Restock bool  `json:"restock"`
 	}
 	if !readJSON(w, r, &body) {
 		return
@@ -67,6 +78,15 @@ func (c *Cluster) patchShop(w http.ResponseWriter, r *http.Request) {
 	if body.Down != nil {
 		after.Down = *body.Down
 	}
+	if body.Restock {
+		limit, err := c.restockedLimit(r.Context())
+		if err != nil {
+			writeProblem(w, r, http.StatusServiceUnavailable, "checkout-unavailable", "The ledger cannot be read", err.Error())
+			return
+		}
+		after.Limit = limit
+	}
+	c.shop.SetLimit(after.Limit)
 	c.shop.SetSale(after.Sale)
 	c.shop.SetDown(after.Down)
 	if after != before {

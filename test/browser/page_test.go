@@ -40,6 +40,7 @@ func TestPage(t *testing.T) {
 		{"prices", slices.Concat(serve, []string{t.TempDir(), "--dev", "--catalog", changing})},
 		{"demo", []string{"demo", "--port", "0", "--seed", "7"}},
 		{"shop", []string{"demo", "--port", "0", "--seed", "7", "--no-load"}},
+		{"race", []string{"demo", "--port", "0", "--seed", "7", "--no-load"}},
 	} {
 		t.Run(server.name, func(t *testing.T) {
 			url := start(t, cartd, server.args...)

@@ -9,6 +9,7 @@ import { Shop } from './views/shop.js';
 show([
   { path: '/', title: 'Shop', view: Shop },
   { path: '/login', title: 'Login', view: lazy(async () => (await import('./views/login.js')).Login) },
+  { path: '/race', title: 'Race', view: lazy(async () => (await import('./views/race.js')).Race) },
   { path: '/map', title: 'Map', view: lazy(async () => (await import('./views/map.js')).RegionMap) },
   { path: '/load', title: 'Load', view: lazy(async () => (await import('./views/load.js')).Load) },
   { path: '/tour', title: 'Tour', view: lazy(async () => (await import('./views/tour.js')).Tour) },

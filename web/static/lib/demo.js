@@ -54,7 +54,7 @@ import { sale } from './catalog.js';
  * @property {number} everywhere acknowledged units found in all regions
  * @property {number} carts
  *
- * @typedef {{ sale: boolean, down: boolean }} BackEnd the state of the sample shop's back end
+ * @typedef {{ sale: boolean, down: boolean, limit: number }} BackEnd the sample shop's back end; `limit` is its limited product's sales limit
  *
  * @typedef {{ seed: number, uptime_seconds: number, regions: Region[], nodes: Node[], links: Link[], load: Load, shop: BackEnd }} State
  *
@@ -161,7 +161,10 @@ export const changeNode = (/** @type {string} */ node, /** @type {NodeState} */ 
 export const changeLoad = (/** @type {Partial<Pick<Load, 'rate' | 'reads'>>} */ load) => change('PATCH', 'load', load);
 
 /** Starts or ends the sale, or takes the shop's back end down or up. It resolves once cached prices have expired. */
-export const changeShop = (/** @type {Partial<BackEnd>} */ shop) => change('PATCH', 'shop', shop);
+export const changeShop = (/** @type {Partial<Omit<BackEnd, 'limit'>>} */ shop) => change('PATCH', 'shop', shop);
+
+/** Leaves exactly one unit of the limited product for sale. It resolves once cached limits have expired. */
+export const restock = () => change('PATCH', 'shop', { restock: true });
 
 /** Cuts a region off from the other regions and the ledger, or reconnects it. */
 export const cutOff = (/** @type {string} */ region, cut = true) => change('PATCH', `regions/${region}`, { cut });

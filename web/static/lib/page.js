@@ -6,7 +6,7 @@ import { signal } from '../vendor/signals.js';
 const inDemo = document.querySelector('meta[name=cartd]')?.getAttribute('content') === 'demo';
 
 /** The paths that are routed in the page. Any other path loads a new page. */
-const paths = inDemo ? ['/', '/login', '/map', '/load', '/tour'] : ['/'];
+const paths = inDemo ? ['/', '/login', '/race', '/map', '/load', '/tour'] : ['/'];
 
 /** The current URL. */
 export const address = signal(new URL(location.href));

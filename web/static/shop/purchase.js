@@ -14,6 +14,9 @@ import { pause } from '../lib/wait.js';
 /** The simulated payment time in ms, long enough to press "Buy" elsewhere or add a product. */
 const payment = 1500;
 
+/** Stands in for a payment provider that accepts every card. */
+export const charge = () => pause(payment).then(() => true);
+
 export class Purchase {
   /** Each press, with the total that its button showed. */
   presses = signal(/** @type {{ column: Column, total: string }[]} */ ([]));
@@ -35,7 +38,7 @@ export class Purchase {
     const late = column.cut.value && replica.total.value === this.presses.value[0]?.total;
     if (till.outcome.value?.is === 'ordered' || !(this.paying.value || late)) this.close();
     this.presses.value = [...this.presses.value, { column, total: replica.total.value }];
-    void till.open((checkout) => till.pay(checkout, () => pause(payment).then(() => true)));
+    void till.open((checkout) => till.pay(checkout, charge));
   }
 
   close() {

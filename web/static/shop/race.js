@@ -1,0 +1,77 @@
+// @ts-check
+// The race for the last unit of the limited product. Each region's shopper has a separate cart, because checkouts of one
+// cart would exclude each other even without a limit.
+import { signal } from '../vendor/signals.js';
+import { itemOf } from '../cart/replica.js';
+import { send } from '../lib/api.js';
+import { currency, productOf } from '../lib/catalog.js';
+import { baseOf, nearest, restock } from '../lib/demo.js';
+import { until } from '../lib/wait.js';
+import { Column } from './column.js';
+import { charge } from './purchase.js';
+
+/** @import { Product } from '../lib/catalog.js' */
+/** @import { Region } from '../lib/demo.js' */
+
+export const prize = /** @type {Product} */ (productOf('PRINT'));
+
+/** How long a shopper waits for a total, in ms. Without a total, the till reports why no checkout opens. */
+const quoteTimeout = 15_000;
+
+/** One region's shopper. */
+export class Racer {
+  /** The shopper's cart and till; null until the cart is created. */
+  column = signal(/** @type {Column | null} */ (null));
+  busy = signal(false);
+  /** Why the cart could not be created or opened, or ''. The till reports all later errors. */
+  errorMessage = signal('');
+
+  constructor(/** @type {Region} */ region) {
+    this.region = region;
+  }
+
+  /** Tries to buy one unit, with a new cart. */
+  async buy() {
+    this.busy.value = true;
+    this.errorMessage.value = '';
+    this.close();
+    try {
+      this.column.value = await this.#createCart();
+      const { replica, till } = this.column.value;
+      await replica.client;
+      await until(() => !replica.quoting.value, quoteTimeout);
+      await till.open((checkout) => till.pay(checkout, charge));
+    } catch (/** @type {any} */ error) {
+      this.errorMessage.value = error.message;
+    }
+    this.busy.value = false;
+  }
+
+  /** Forgets the cart and its outcome. */
+  close() {
+    this.column.value?.replica.close();
+    this.column.value = null;
+  }
+
+  async #createCart() {
+    const body = { currency, line_items: [itemOf(prize)] };
+    const response = await send('POST', `${baseOf(nearest(this.region))}/v1/carts`, { body });
+    const { id, token } = await response.json();
+    return new Column(this.region, { id, token });
+  }
+}
+
+/** The shoppers of the latest race. */
+export const racers = signal(/** @type {Racer[]} */ ([]));
+
+export const restocking = signal(false);
+
+/** Restocks, and then buys in all regions at once. It rejects only if restocking fails. */
+export async function race(/** @type {Region[]} */ regions) {
+  for (const racer of racers.value) racer.close();
+  racers.value = [];
+  restocking.value = true;
+  await restock().finally(() => (restocking.value = false));
+  racers.value = regions.map((region) => new Racer(region));
+  await Promise.all(racers.value.map((racer) => racer.buy()));
+}
