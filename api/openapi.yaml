@@ -787,7 +787,8 @@ paths:
         the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
         `pricing-unavailable`.
 
-        Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
+        Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
+        line is checked against the catalog.
 
         Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
         `hold_unavailable`. Pending payments of the same cart do not count.

@@ -1585,7 +1585,8 @@ type ClientInterface interface {
 	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 	// `pricing-unavailable`.
 	//
-	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
+	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
+	// line is checked against the catalog.
 	//
 	// Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
 	// `hold_unavailable`. Pending payments of the same cart do not count.
@@ -2132,7 +2133,8 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 // `pricing-unavailable`.
 //
-// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
+// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
+// line is checked against the catalog.
 //
 // Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
 // `hold_unavailable`. Pending payments of the same cart do not count.
@@ -4108,7 +4110,8 @@ type ClientWithResponsesInterface interface {
 	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 	// `pricing-unavailable`.
 	//
-	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
+	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
+	// line is checked against the catalog.
 	//
 	// Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
 	// `hold_unavailable`. Pending payments of the same cart do not count.
@@ -5251,7 +5254,8 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 // `pricing-unavailable`.
 //
-// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
+// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
+// line is checked against the catalog.
 //
 // Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
 // `hold_unavailable`. Pending payments of the same cart do not count.
