@@ -1,0 +1,3 @@
+// `cartd-client/ui` has the helpers that a cart page needs in any framework, on the server and in the browser.
+export { formatMoney } from './money.js';
+export { defaultTexts, describeMessage, describeProblem, type TextOptions, type Texts } from './texts.js';
