@@ -67,10 +67,9 @@ inBrowser('the example of every route runs', {}, async (page) => {
     return { ...(await response.json()), context: response.headers()['cart-context'] };
   };
   for (const { id, command, variables } of examples) {
-    // The checkout example expects this total.
     const cart = await post('/v1/carts', { data: { currency: 'EUR', line_items: [{ sku: 'MUG', unit_price: { amount: 3010, currency: 'EUR' } }] } });
     /** @type {Record<string, string>} */
-    const env = { cart_id: cart.id, token: cart.token, cart_context: cart.context, line_item_id: cart.line_items[0].id, code: 'SPRING', customer_id: 'reader', attempt: '1' };
+    const env = { cart_id: cart.id, token: cart.token, cart_context: cart.context, line_item_id: cart.line_items[0].id, code: 'SPRING', customer_id: 'reader', attempt: '1', quoted_total: '3010' };
     if (variables.includes('$checkout_id')) {
       env.checkout_id = (await post(`/v1/carts/${cart.id}/checkout`, { headers: { 'Cart-Context': cart.context } })).id;
       if (command.includes('attempt')) await post(`/v1/checkouts/${env.checkout_id}/payments`);

@@ -23,8 +23,10 @@ const credentials = {
 
 const quoted = (/** @type {string} */ text) => `'${text.replaceAll("'", "'\\''")}'`;
 
-/** Returns a sample body as a shell word. A made-up cart would not exist, so its id and token become variables. */
-const bodyArgument = (/** @type {unknown} */ body) => quoted(JSON.stringify(body)).replace(/"(cart_id|token)":"[\w-]+"/g, `"$1":"'"$$$1"'"`);
+/** Returns a sample body as a shell word. A node would reject a made-up cart or total, so they become variables. */
+const bodyArgument = (/** @type {unknown} */ body) => quoted(JSON.stringify(body))
+  .replace(/"(cart_id|token)":"[\w-]+"/g, `"$1":"'"$$$1"'"`)
+  .replace(/("expected_total":\{"amount":)\d+/, `$1'"$$quoted_total"'`);
 
 /** Returns the object that a `$ref` points to, or the argument itself if it is not a reference. */
 const resolve = (/** @type {any} */ spec, /** @type {any} */ value) =>
