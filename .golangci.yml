@@ -97,6 +97,7 @@ linters:
             - ${config-path}/cart/quote/**
             - ${config-path}/cart/store/**
             - ${config-path}/internal/hold/**
+            - ${config-path}/internal/selection/**
             - "!$test"
           allow:
             - $gostd
@@ -110,6 +111,7 @@ linters:
             - cartd/internal/additions$
             - cartd/internal/base
             - cartd/internal/hold$
+            - cartd/internal/selection$
             - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
@@ -208,6 +210,7 @@ linters:
             - cartd/cart/store$
             - cartd/internal/base
             - cartd/internal/hold$
+            - cartd/internal/selection$
             - cartd/internal/wire$
             - github.com/go-chi
             - github.com/klauspost/compress/flate
@@ -429,6 +432,7 @@ linters:
             - "!${config-path}/internal/node/**"
             - "!${config-path}/internal/ops/**"
             - "!${config-path}/internal/sampleshop/**"
+            - "!${config-path}/internal/selection/**"
             - "!${config-path}/internal/webhook/**"
             - "!$test"
           allow:

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
 
@@ -89,8 +90,8 @@ func (s *Server) checkCurrencies(ctx context.Context, q *cart.Request, currencie
 	return nil
 }
 
-// conflictProblem returns the problem for a checkout that could not open. It has the current cart, its Cart-Context and
-// its quote, so that the client can show them and retry from that state.
+// conflictProblem returns the problem for a checkout that could not open, or a selection that cannot be quoted. It has the
+// current cart, its Cart-Context and its quote, so that the client can show them and retry from that state.
 func (s *Server) conflictProblem(id rules.ID, conflict *checkout.ConflictError) *problem {
 	p := problemOf(conflict)
 	if withdrawn, ok := errors.AsType[*rules.NotForSaleError](conflict); ok {
@@ -101,7 +102,7 @@ func (s *Server) conflictProblem(id rules.ID, conflict *checkout.ConflictError) 
 	var v rules.View
 	v.Read(id, conflict.Cart, s.service.Limits())
 	p.members = appendCart(append(p.members, `,"cart":`...), &v, nil)
-	if conflict.Quote != nil {
+	if conflict.Quote != nil && !selectionIsGone(conflict.Quote) {
 		p.members = appendQuote(append(p.members, `,"quote":`...), conflict.Quote, v.Currency)
 	}
 	if seen := s.service.AppendContext(nil, &v); len(seen) > 0 {
@@ -109,6 +110,9 @@ func (s *Server) conflictProblem(id rules.ID, conflict *checkout.ConflictError) 
 	}
 	return p
 }
+
+// selectionIsGone reports whether q is for a selection of which no line is in the cart.
+func selectionIsGone(q *quote.Quote) bool { return q.Selection != nil && len(q.Selection) == 0 }
 
 // GetCheckout returns a checkout.
 func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {

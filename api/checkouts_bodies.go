@@ -12,7 +12,8 @@ import (
 )
 
 var (
-	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata", "holds"}
+	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata", "holds", "line_item_ids"}
+	quoteFields     = []string{"line_item_ids"}
 	adjustmentTypes = []string{quote.Discount, quote.Shipping, quote.Tax, quote.Fee}
 )
 
@@ -47,16 +48,45 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 				a, currency := p.adjustment()
 				q.Adjustments, currencies = append(q.Adjustments, a), append(currencies, currency)
 			})
+		case "line_item_ids":
+			q.Selection = p.selection()
 		case "holds":
 			p.array(func(int) { q.Holds = append(q.Holds, p.hold()) })
 		default:
 			q.PrivateMetadata = p.strings()
-			if e, ok := errors.AsType[*rules.Error](rules.CheckMetadata(string(p.pointer), q.PrivateMetadata)); ok {
-				p.fieldErrors.add(e.Pointer, e.Detail)
-			}
+			p.checkMetadata(q.PrivateMetadata)
 		}
 	})
 	return currencies
+}
+
+// selection parses the value of the field line_item_ids.
+func (p *parser) selection() (lines []rules.LineID) {
+	isArray := p.peek() == '['
+	p.array(func(int) { lines = append(lines, p.lineID()) })
+	if isArray && len(lines) == 0 {
+		p.invalid("the field line_item_ids must have at least one line; omit it for the whole cart")
+	}
+	return lines
+}
+
+// checkMetadata reports the object that was just parsed as pairs, if it breaks the limits of metadata.
+func (p *parser) checkMetadata(pairs []rules.Pair) {
+	if e, ok := errors.AsType[*rules.Error](rules.CheckMetadata(string(p.pointer), pairs)); ok {
+		p.fieldErrors.add(e.Pointer, e.Detail)
+	}
+}
+
+// adjustmentMetadata parses an object of strings, and sorts it by name. It returns nil if there are no entries.
+func (p *parser) adjustmentMetadata() *[]rules.Pair {
+	var pairs []rules.Pair
+	p.object(func(name string) { pairs = append(pairs, rules.Pair{Name: name, Value: p.string()}) })
+	if len(pairs) == 0 {
+		return nil
+	}
+	p.checkMetadata(pairs)
+	slices.SortFunc(pairs, func(a, b rules.Pair) int { return strings.Compare(a.Name, b.Name) })
+	return &pairs
 }
 
 // checkedMoney is like money, but also checks that the currency exists.
@@ -96,6 +126,8 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 			a.DiscountCode = p.string()
 		case "line_item_id":
 			a.Line = p.lineID()
+		case "metadata":
+			a.Metadata = p.adjustmentMetadata()
 		default:
 			p.unknown(name)
 		}
@@ -108,11 +140,11 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 	return a, currency
 }
 
-// lineID parses the value of the field line_item_id.
+// lineID parses the ID of a line.
 func (p *parser) lineID() rules.LineID {
 	id, err := rules.ParseLineID(p.string())
 	if err != nil || id == (rules.LineID{}) {
-		p.invalid("the field line_item_id is not a valid line item ID")
+		p.invalid("the value is not a valid line item ID")
 	}
 	return id
 }

@@ -21,6 +21,9 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 	b = appendList(append(b, `,"line_items":`...), c.Lines, func(b []byte, l rules.OfferLine) []byte {
 		return appendOfferLine(b, &l, c.Currency)
 	})
+	if c.Selected {
+		b = appendList(append(b, `,"line_item_ids":`...), c.Lines, func(b []byte, l rules.OfferLine) []byte { return appendID(b, l.ID) })
+	}
 	b = appendStrings(append(b, `,"discount_codes":`...), c.Codes)
 	b = appendOrNull(append(b, `,"note":`...), c.Note, appendString)
 	b = appendOrNull(append(b, `,"email":`...), c.Email, appendString)

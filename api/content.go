@@ -21,7 +21,7 @@ func newParser(r *http.Request) (*parser, error) {
 }
 
 // readBody returns the body that the bufferBody middleware has read, after checking its type, encoding and size. An
-// empty body needs no Content-Type. The foreign body of an opening counts as empty.
+// empty body needs no Content-Type. The foreign body of an opening or a quote counts as empty.
 func readBody(r *http.Request) ([]byte, error) {
 	if hasForeignBody(r) {
 		return nil, nil
@@ -80,7 +80,8 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 		if r.Pattern == openRoute && contentEncoding(r) == "" {
 			limit = maxForeignBody
 		}
-		if r.ContentLength == 0 || r.ContentLength > limit { // readBody rejects an oversized body without reading it
+		tooLarge := r.ContentLength > limit && r.Pattern != quoteRoute // a quote ignores a foreign body of any size
+		if r.ContentLength == 0 || tooLarge {                          // readBody rejects an oversized body without reading it
 			next.ServeHTTP(w, r)
 			return
 		}

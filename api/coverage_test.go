@@ -119,7 +119,7 @@ func TestSharedErrors(t *testing.T) {
 	broken, shortTimeout := *s, *s
 	broken.handler = New(Options{Dev: true}) // no service, so handlers panic
 	shortTimeout.handler = New(Options{Dev: true, Service: s.service, Timeout: 50 * time.Millisecond})
-	large := strings.Repeat(" ", maxBody+1)
+	large := `"line_item_ids"` + strings.Repeat(" ", maxBody+1-len(`"line_item_ids"`)) // a quote ignores other bodies
 
 	for _, test := range []struct {
 		status        int
@@ -153,6 +153,9 @@ func TestSharedErrors(t *testing.T) {
 		}
 		for _, r := range requests {
 			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // an expired cart can still be erased
+				continue
+			}
+			if test.status == 422 && strings.HasSuffix(r[1], "/quote") { // a quote ignores Idempotency-Key too
 				continue
 			}
 			if test.status == http.StatusRequestEntityTooLarge {
@@ -192,7 +195,7 @@ func TestSharedErrorsOnAllRoutes(t *testing.T) {
 		keyless.send(c.request(route, as("ada")...)).wantProblem(503, "customers-unavailable", "")
 		if operation.RequestBody != nil {
 			text := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "text/plain")...)
-			const body = "quote_id" // an opening ignores a body that names none of its fields
+			const body = "line_item_ids" // openings and quotes ignore a body that names none of their fields
 			text.Body, text.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
 			m.send(text).wantProblem(415, "unsupported-media-type", "")
 			large := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "application/json")...)
@@ -204,7 +207,7 @@ func TestSharedErrorsOnAllRoutes(t *testing.T) {
 
 // cartRequests returns the method, path and body of a request for each operation on a cart that contains line.
 func cartRequests(cart, line string) [][3]string {
-	requests := append([][3]string{{"GET", "", ""}, {"GET", "/events", ""}, {"POST", "/events/tickets", ""}, {"POST", "/quote", ""}}, writes(line)...)
+	requests := append([][3]string{{"GET", "", ""}, {"GET", "/events", ""}, {"POST", "/events/tickets", ""}, {"POST", "/quote", `{"line_item_ids":null}`}}, writes(line)...)
 	for i := range requests {
 		requests[i][1] = cart + requests[i][1]
 	}

@@ -14,12 +14,39 @@ import (
 // CartJSON returns the JSON encoding of a cart, as used in responses and webhooks.
 func CartJSON(v *rules.View) []byte { return appendCart(nil, v, nil) }
 
+// QuoteRequestCartJSON is like [CartJSON], for a request to the shop's quote endpoint. It marks the lines that a back end
+// priced.
+func QuoteRequestCartJSON(v *rules.View) []byte {
+	b := appendCartHead([]byte{'{'}, v, nil, cart.StageActive)
+	b = appendList(append(b, `,"line_items":`...), v.Lines, func(b []byte, l rules.LineView) []byte {
+		b = appendLineFields(append(b, '{'), &l, v.Currency)
+		if l.BackEndPrice {
+			b = append(b, `,"back_end_price":true`...)
+		}
+		return append(b, '}')
+	})
+	return append(appendCartTail(b, v), '}')
+}
+
 // appendCart appends the JSON of a cart. token is nil unless the cart was just created.
 func appendCart(b []byte, v *rules.View, token *rules.Token) []byte {
 	return append(appendCartFields(append(b, '{'), v, token, cart.StageActive), '}')
 }
 
 func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.Stage) []byte {
+	b = appendCartHead(b, v, token, stage)
+	b = append(b, `,"line_items":[`...)
+	for i := range v.Lines {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendLine(b, &v.Lines[i], v.Currency, v.Partial)
+	}
+	return appendCartTail(append(b, ']'), v)
+}
+
+// appendCartHead appends the members that precede a cart's lines.
+func appendCartHead(b []byte, v *rules.View, token *rules.Token, stage cart.Stage) []byte {
 	b = append(b, `"id":"`...)
 	b, _ = v.ID.AppendText(b)
 	if token != nil {
@@ -31,15 +58,12 @@ func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.St
 	b = append(b, `","customer_id":`...)
 	b = appendOptional(b, v.Customer)
 	b = append(b, `,"currency":`...)
-	b = appendString(b, v.Currency)
-	b = append(b, `,"line_items":[`...)
-	for i := range v.Lines {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendLine(b, &v.Lines[i], v.Currency, v.Partial)
-	}
-	b = append(b, `],"discount_codes":`...)
+	return appendString(b, v.Currency)
+}
+
+// appendCartTail appends the members that follow a cart's lines.
+func appendCartTail(b []byte, v *rules.View) []byte {
+	b = append(b, `,"discount_codes":`...)
 	b = appendStrings(b, v.Codes)
 	b = append(b, `,"note":`...)
 	b = appendOptional(b, v.Note)
@@ -67,7 +91,7 @@ func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.St
 	b = append(b, `,"expires_at":`...)
 	b = appendTime(b, v.ExpiresAt())
 	if v.Partial {
-		b = appendList(append(b, `,"removed_line_item_ids":`...), v.Removed, func(b []byte, id rules.LineID) []byte { return appendID(b, id) })
+		b = appendLineIDs(append(b, `,"removed_line_item_ids":`...), v.Removed)
 	}
 	if len(v.Warnings) > 0 {
 		b = append(b, `,"warnings":`...)
@@ -77,7 +101,15 @@ func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.St
 }
 
 func appendLine(b []byte, l *rules.LineView, currency string, withPosition bool) []byte {
-	b = append(b, `{"id":"`...)
+	b = appendLineFields(append(b, '{'), l, currency)
+	if withPosition {
+		b = strconv.AppendInt(append(b, `,"position":`...), int64(l.Position), 10)
+	}
+	return append(b, '}')
+}
+
+func appendLineFields(b []byte, l *rules.LineView, currency string) []byte {
+	b = append(b, `"id":"`...)
 	b, _ = l.ID.AppendText(b)
 	b = append(b, `","sku":`...)
 	b = appendString(b, l.SKU)
@@ -97,18 +129,14 @@ func appendLine(b []byte, l *rules.LineView, currency string, withPosition bool)
 	b = append(b, `,"subtotal":`...)
 	b = appendAmount(b, l.Subtotal, l.HasSubtotal, currency)
 	b = append(b, `,"metadata":`...)
-	b = appendPairs(b, l.Metadata())
-	if withPosition {
-		b = strconv.AppendInt(append(b, `,"position":`...), int64(l.Position), 10)
-	}
-	return append(b, '}')
+	return appendPairs(b, l.Metadata())
 }
 
 // addressFields are the JSON names of the values that fieldsOf returns.
-var addressFields = []string{"name", "company", "line1", "line2", "city", "region", "postal_code", "country", "phone"}
+var addressFields = []string{"name", "company", "line1", "line2", "city", "region", "postal_code", "country", "phone", "tax_id"}
 
-func fieldsOf(a *rules.Address) [9]*string {
-	return [...]*string{&a.Name, &a.Company, &a.Line1, &a.Line2, &a.City, &a.Region, &a.PostalCode, &a.Country, &a.Phone}
+func fieldsOf(a *rules.Address) [10]*string {
+	return [...]*string{&a.Name, &a.Company, &a.Line1, &a.Line2, &a.City, &a.Region, &a.PostalCode, &a.Country, &a.Phone, &a.TaxID}
 }
 
 func appendAddress(b []byte, a rules.Address) []byte {
@@ -162,6 +190,10 @@ func appendID(b []byte, id [16]byte) []byte {
 	}
 	b, _ = rules.ID(id).AppendText(append(b, '"'))
 	return append(b, '"')
+}
+
+func appendLineIDs(b []byte, ids []rules.LineID) []byte {
+	return appendList(b, ids, func(b []byte, id rules.LineID) []byte { return appendID(b, id) })
 }
 
 func appendAmount(b []byte, amount int64, ok bool, currency string) []byte {

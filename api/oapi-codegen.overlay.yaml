@@ -53,5 +53,5 @@ actions:
     remove: true
   - target: $.components.schemas['CatalogRequest', 'CatalogRequestItem', 'CatalogResponse', 'CatalogItem', 'QuoteRequest', 'QuoteResponse']
     remove: true
-  - target: $.components.schemas['ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
+  - target: $.components.schemas['ShopPrice', 'ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
     remove: true

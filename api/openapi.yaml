@@ -317,7 +317,7 @@ paths:
         content:
           application/json:
             schema: {$ref: '#/components/schemas/LineItemAdd'}
-            example: {sku: TEE-RED, options: {size: M}, quantity: 2}
+            example: {sku: SAMPLE-TEE, options: {size: M}, quantity: 2}
       responses:
         '200': {$ref: '#/components/responses/Cart'}
         '400': {$ref: '#/components/responses/Malformed'}
@@ -525,7 +525,7 @@ paths:
         content:
           application/json:
             schema: {$ref: '#/components/schemas/OperationBatch'}
-            example: {operations: [{type: add, sku: MUG, quantity: 2}, {type: decrement, sku: MUG}]}
+            example: {operations: [{type: add, sku: SAMPLE-MUG, quantity: 2}, {type: decrement, sku: SAMPLE-MUG}]}
       responses:
         '200':
           description: The cart after the last operation, and the result of each operation.
@@ -656,8 +656,11 @@ paths:
       summary: Quote a cart
       description: |
         Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
-        total. Call it when you show the cart page, and after each change there. The request has no body, and is always
-        safe to repeat.
+        total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
+
+        To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
+        ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
+        that does not name `line_item_ids` is ignored.
 
         If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
         no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed
@@ -669,6 +672,11 @@ paths:
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/QuoteCreate'}
+            example: {}
       responses:
         '200':
           description: The cart and its quote.
@@ -685,7 +693,11 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CartNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
         '410': {$ref: '#/components/responses/Gone'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -787,6 +799,9 @@ paths:
         the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
         `pricing-unavailable`.
 
+        With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+        response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+
         Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
         line is checked against the catalog.
 
@@ -794,7 +809,8 @@ paths:
         `hold_unavailable`. Pending payments of the same cart do not count.
 
         For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-        a different `Cart-Context`. Use a new key each time the shopper confirms.
+        a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+        each time the shopper confirms.
       parameters:
         - name: Cart-Context
           in: header
@@ -809,7 +825,7 @@ paths:
         content:
           application/json:
             schema: {$ref: '#/components/schemas/CheckoutCreate'}
-            example: {expected_total: {amount: 3010, currency: EUR}}
+            example: {expected_total: {amount: 5490, currency: EUR}}
       responses:
         '200':
           description: |
@@ -1798,7 +1814,7 @@ components:
         `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
         they return 422.
       schema: {type: string, minLength: 1, maxLength: 64, pattern: '\S'}
-      example: SPRING
+      example: WELCOME10
     CartContext:
       name: Cart-Context
       in: header
@@ -2114,6 +2130,8 @@ components:
           was outdated, the quote has an error, or it does not match `quote_id` or `expected_total`. `cart` is the
           current cart with updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and
           `not_for_sale` lists withdrawn lines.
+        - `checkout-conflict` when quoting or opening with `line_item_ids`: one of the lines is not in the cart. `quote`
+          covers the selected lines that remain, and is absent if none does.
         - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
         - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
           cancel that payment at the provider and fail the attempt.
@@ -2458,6 +2476,7 @@ components:
           pattern: '^[A-Za-z]{2}$'
           example: DE
         phone: {type: string, nullable: true, maxLength: 255, example: '+49 30 123456'}
+        tax_id: {description: A VAT or other tax number. Its format is not checked., type: string, nullable: true, maxLength: 255, example: DE123456789}
 
     LineItemOptions:
       description: Key-value pairs that distinguish the variants of a SKU.
@@ -2520,13 +2539,13 @@ components:
             every cart.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
-        sku: {type: string, minLength: 1, maxLength: 128, example: TEE-RED}
+        sku: {type: string, minLength: 1, maxLength: 128, example: SAMPLE-TEE}
         options: {$ref: '#/components/schemas/LineItemOptions'}
         title:
           type: string
           nullable: true
           maxLength: 512
-          example: Red tee
+          example: Cotton tee
         image_url:
           type: string
           nullable: true
@@ -2541,6 +2560,9 @@ components:
         unit_price: {$ref: '#/components/schemas/LineMoney'}
         adjustable:
           description: Present in a cart if a back end priced the line and lets the shopper change its quantity.
+          type: boolean
+        back_end_price:
+          description: Present in a request to the quote endpoint if a back end priced the line, so that `prices` cannot change it.
           type: boolean
         subtotal: {$ref: '#/components/schemas/LineMoney'}
         metadata: {$ref: '#/components/schemas/Metadata'}
@@ -2662,6 +2684,21 @@ components:
         token: {description: The secret to send as `Cart-Token`., type: string, pattern: '^[A-Za-z0-9_-]{43}$'}
         expires_at: {description: The time after which the token no longer grants access., type: string, format: date-time}
 
+    QuoteCreate:
+      description: The parameters of a quote. `null` is the same as omitting a field.
+      type: object
+      additionalProperties: false
+      properties:
+        line_item_ids:
+          description: The lines to quote, in any order. The default is the whole cart.
+          x-go-name: LineItemIDs
+          x-omitempty: false
+          x-omitzero: true
+          type: array
+          nullable: true
+          minItems: 1
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$', example: u1zvKHCT2c4Bz78idfJEmw}
+
     QuotedCart:
       description: A cart with current prices, and its quote.
       allOf:
@@ -2672,15 +2709,28 @@ components:
             quote: {$ref: '#/components/schemas/Quote'}
 
     Quote:
-      description: What a cart would cost now, and what the shopper should know before checking out.
+      description: |
+        What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
+        lines at the quoted prices. Only nodes of an earlier release omit it.
       type: object
       required: [adjustments, shipping_options, total, messages]
       properties:
         id:
           description: |
-            An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
-            `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+            An opaque value that covers the total, the selection, `prices`, the email, both addresses and the shipping
+            option. Send it as `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes
+            are upgraded.
           type: string
+        line_item_ids:
+          description: The lines that the quote covers. Present only if the request had `line_item_ids`.
+          x-go-name: LineItemIDs
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        prices:
+          description: The unit prices from the shop's quote endpoint, which replace the cart's. Absent if there are none.
+          type: array
+          items: {$ref: '#/components/schemas/QuotedPrice'}
+        subtotal: {$ref: '#/components/schemas/Money'}
         adjustments:
           type: array
           items: {$ref: '#/components/schemas/Adjustment'}
@@ -2692,6 +2742,15 @@ components:
         messages:
           type: array
           items: {$ref: '#/components/schemas/Message'}
+
+    QuotedPrice:
+      description: The price at which a checkout would sell a line.
+      type: object
+      required: [line_item_id, unit_price, subtotal]
+      properties:
+        line_item_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        unit_price: {$ref: '#/components/schemas/Money'}
+        subtotal: {$ref: '#/components/schemas/Money'}
 
     AdjustmentType:
       description: The kind of an adjustment.
@@ -2712,6 +2771,14 @@ components:
           type: boolean
         discount_code: {description: The code that earned the adjustment., type: string, example: SPRING}
         line_item_id: {description: The line to which the adjustment applies., type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        metadata:
+          description: Key-value pairs such as a tax rate and code, with the limits of a cart's `metadata`. Shoppers see them.
+          # A pointer keeps the Go type comparable.
+          x-go-type: '*Metadata'
+          x-go-type-skip-optional-pointer: true
+          type: object
+          maxProperties: 20
+          additionalProperties: {type: string, maxLength: 512}
 
     ShippingOption:
       description: A way to ship the cart.
@@ -2824,7 +2891,7 @@ components:
       required: [id, sku, had, came, now]
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {type: string, example: TEE-RED}
+        sku: {type: string, example: SAMPLE-TEE}
         had: {description: The quantity in the customer's cart before the merge., type: integer, format: int64, example: 2}
         came: {description: The quantity that the guest cart contributed. Negative for a late removal., type: integer, format: int64, example: 1}
         now: {description: The quantity in the customer's cart after the merge., type: integer, format: int64, example: 3}
@@ -2856,7 +2923,7 @@ components:
       required: [id, sku, quantity, sentence, entries]
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {type: string, example: TEE-RED}
+        sku: {type: string, example: SAMPLE-TEE}
         quantity: {type: integer, format: int64, minimum: 0, example: 3}
         sentence: {description: A human-readable explanation., type: string, example: 'The quantity is 3: it was set to 2 and 1 was added.'}
         entries:
@@ -2947,6 +3014,11 @@ components:
         cart_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         customer_id: {description: 'The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.', type: string, nullable: true}
         state: {$ref: '#/components/schemas/CheckoutState'}
+        line_item_ids:
+          description: The IDs of `line_items`. Present only if the checkout was opened with `line_item_ids`.
+          x-go-name: LineItemIDs
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         line_items:
           type: array
           items: {$ref: '#/components/schemas/LineItem'}
@@ -2999,10 +3071,19 @@ components:
       type: object
       additionalProperties: false
       properties:
+        line_item_ids:
+          description: The lines to buy, in any order. The default is the whole cart. Send the same lines as for the quote.
+          x-go-name: LineItemIDs
+          x-omitempty: false
+          x-omitzero: true
+          type: array
+          nullable: true
+          minItems: 1
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$', example: u1zvKHCT2c4Bz78idfJEmw}
         quote_id:
           description: |
-            The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
-            shipping option has changed since.
+            The `id` of the quote that the shopper saw. The response is a 409 if the total, a price, the selection, the
+            email, an address or the shipping option has changed since.
           type: string
           nullable: true
           minLength: 1
@@ -3214,7 +3295,7 @@ components:
           minLength: 1
           maxLength: 128
           pattern: '\S'
-          example: TEE-RED
+          example: SAMPLE-TEE
         quantity:
           description: |
             The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
@@ -3573,7 +3654,7 @@ components:
           maximum: 9007199254740991
 
     QuoteRequest:
-      description: A request to the shop's quote endpoint.
+      description: A request to the shop's quote endpoint. If the shopper has selected lines, `cart` and its sums have only those.
       type: object
       required: [type, purpose, cart]
       properties:
@@ -3607,6 +3688,20 @@ components:
           description: 'What the sale uses up: at most one hold for each line, and 100 more. Ignored if the purpose is `display`.'
           type: array
           items: {$ref: '#/components/schemas/HoldInput'}
+        prices:
+          description: |
+            Unit prices that replace the catalog's, at most one for each line of the request. The price of a line that has
+            `back_end_price` or is not for sale is ignored.
+          type: array
+          items: {$ref: '#/components/schemas/ShopPrice'}
+
+    ShopPrice:
+      description: The unit price of a line for this customer, country or quantity.
+      type: object
+      required: [line_item_id, unit_price]
+      properties:
+        line_item_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        unit_price: {type: integer, format: int64, minimum: 0, maximum: 100000000000}
 
     ShopAdjustment:
       description: An `Adjustment` in a response of the shop.
@@ -3619,6 +3714,11 @@ components:
         included: {description: Whether the prices already contain this amount., type: boolean}
         discount_code: {type: string}
         line_item_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        metadata:
+          description: Key-value pairs such as a tax rate and code. Ignored with a warning if they break the limits of `metadata`.
+          type: object
+          maxProperties: 20
+          additionalProperties: {type: string, maxLength: 512}
 
     ShopShippingOption:
       description: A `ShippingOption` in a response of the shop. To charge for the chosen option, also return an adjustment.
@@ -3775,7 +3875,7 @@ components:
             these lines and open the checkout again.
           type: array
           minItems: 1
-          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$', example: u1zvKHCT2c4Bz78idfJEmw}
         errors:
           description: |
             The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to

@@ -5,10 +5,17 @@ import (
 	"strconv"
 
 	"cartd/cart"
+	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/selection"
 )
+
+var errSelectionNotInCart = &rules.Error{
+	Reason: rules.CheckoutConflict,
+	Detail: "a line in line_item_ids is not in the cart; review the cart and select the lines again",
+}
 
 // quoteCart brings a cart's prices up to date, and returns the cart with its quote.
 func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
@@ -17,9 +24,17 @@ func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	lines, err := s.selectionOf(r)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
 	ctx, cancel := s.deadline(r)
 	defer cancel()
-	state, quoted, err := s.quotes.Quote(ctx, q.Cart, q.Access, q.Context)
+	state, quoted, err := s.quotes.Quote(selection.NewContext(ctx, lines), q.Cart, q.Access, q.Context)
+	if err == nil && !selection.Equal(lines, quoted.Selection) {
+		err = s.conflictProblem(q.Cart, &checkout.ConflictError{Err: errSelectionNotInCart, Cart: state, Quote: &quoted})
+	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -31,6 +46,16 @@ func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
 	c.body = append(appendQuote(append(b, `,"quote":`...), &quoted, c.view.Currency), '}')
 	out := c.rendering(s.service)
 	out.write(w, r, http.StatusOK, store.Reached{})
+}
+
+// selectionOf parses the optional QuoteCreate body. It returns nil if the quote is for the whole cart.
+func (s *Server) selectionOf(r *http.Request) (lines []rules.LineID, err error) {
+	p, err := newParser(r)
+	if err != nil || len(p.data) == 0 {
+		return nil, err
+	}
+	p.fields(quoteFields, func(string) { lines = p.selection() })
+	return lines, p.finish(nil, s.service.Limits())
 }
 
 func appendQuote(b []byte, q *quote.Quote, currency string) []byte {
@@ -45,7 +70,22 @@ func appendQuote(b []byte, q *quote.Quote, currency string) []byte {
 	if q.ID != "" {
 		b = appendString(append(b, `,"id":`...), q.ID)
 	}
+	b = appendMoney(append(b, `,"subtotal":`...), q.Subtotal, currency)
+	if q.Selection != nil {
+		b = appendLineIDs(append(b, `,"line_item_ids":`...), q.Selection)
+	}
+	if len(q.Repriced) > 0 {
+		b = appendPrices(append(b, `,"prices":`...), q.Repriced, currency)
+	}
 	return append(b, '}')
+}
+
+func appendPrices(b []byte, lines []rules.LineView, currency string) []byte {
+	return appendList(b, lines, func(b []byte, l rules.LineView) []byte {
+		b = appendID(append(b, `{"line_item_id":`...), l.ID)
+		b = appendMoney(append(b, `,"unit_price":`...), l.UnitPrice, currency)
+		return append(appendMoney(append(b, `,"subtotal":`...), l.Subtotal, currency), '}')
+	})
 }
 
 func appendAdjustments(b []byte, adjustments []quote.Adjustment, currency string) []byte {
@@ -55,6 +95,9 @@ func appendAdjustments(b []byte, adjustments []quote.Adjustment, currency string
 		b = appendMoney(append(b, `,"amount":`...), a.Amount, currency)
 		if a.Included {
 			b = append(b, `,"included":true`...)
+		}
+		if a.Metadata != nil {
+			b = appendPairs(append(b, `,"metadata":`...), eachPair(*a.Metadata))
 		}
 		return append(appendSubject(b, a.DiscountCode, a.Line), '}')
 	})

@@ -174,7 +174,7 @@ func normalizeHeaders(h http.Header) {
 // hasBody reports whether r's route takes a request body. On other routes, the owner ignores the body.
 func hasBody(r *http.Request) bool {
 	switch r.Pattern {
-	case cartRoute + ticketsPath, quoteRoute, tokensRoute, cancelRoute, paymentsRoute, failRoute:
+	case cartRoute + ticketsPath, tokensRoute, cancelRoute, paymentsRoute, failRoute:
 		return false
 	}
 	return r.Method == http.MethodPost || r.Method == http.MethodPatch

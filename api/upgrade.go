@@ -44,6 +44,7 @@ var additions = []addition{
 	{wire: wire.Orders, localOnly: true, asks: func(r *http.Request) bool { return usesLedger(r) || erasesCart(r) }},
 	{wire: wire.Orders, asks: usesHoldPrice},
 	{wire: wire.Orders, asks: usesHolds},
+	{wire: wire.Orders, asks: usesSelection},
 	{wire: wire.Orders, localOnly: true, asks: needsLenientAddress},
 }
 
@@ -91,6 +92,9 @@ func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	}
 	if ok && v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
 		return false // the owner would not ask the shop's catalog
+	}
+	if ok && v.Wire() < wire.Orders && r.Pattern == quoteRoute {
+		return false // the owner would ignore the request's body, and the unit prices of the quote endpoint
 	}
 	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })
 }
@@ -214,6 +218,12 @@ func namesQuote(r *http.Request) bool {
 func usesHolds(r *http.Request) bool {
 	opensWithHolds := r.Pattern == openRoute && hasField(r, "", "holds")
 	return opensWithHolds || r.Pattern == holdsRoute
+}
+
+// usesSelection reports whether r limits a quote or a checkout to some lines.
+func usesSelection(r *http.Request) bool {
+	takesSelection := r.Pattern == quoteRoute || r.Pattern == openRoute
+	return takesSelection && hasField(r, "", "line_item_ids")
 }
 
 // hasField reports whether r's body is an object with one of the named fields. If list is not empty, it inspects the

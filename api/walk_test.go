@@ -297,6 +297,9 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 	if c.path == openRoute && c.parameter == nil { // a body that names none of the opening's fields is ignored
 		valid = valid || !slices.ContainsFunc(openingFields, func(name string) bool { return bytes.Contains(c.body, []byte(name)) })
 	}
+	if c.path == quoteRoute && c.parameter == nil {
+		valid = valid || !bytes.Contains(c.body, []byte("line_item_ids"))
+	}
 	var right bool
 	switch place, _, _ := strings.Cut(c.name, " "); {
 	case a.status < 400:
@@ -304,7 +307,7 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 	case valid:
 		p := a.problem()
 		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || tooManyEntries.MatchString(p.Detail)) ||
-			c.path == openRoute && (a.status == 409 || a.status == 422) {
+			c.path == openRoute && (a.status == 409 || a.status == 422) || c.path == quoteRoute && a.status == 409 {
 			return false
 		}
 	case c.parameter != nil && c.parameter.In == "path":

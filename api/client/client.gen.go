@@ -117,6 +117,11 @@ type Address struct {
 
 	// Region Example: Berlin
 	Region *string `json:"region,omitempty"`
+
+	// TaxID A VAT or other tax number. Its format is not checked.
+	//
+	// Example: DE123456789
+	TaxID *string `json:"tax_id,omitempty"`
 }
 
 // Adjustable If `true`, the shopper may change the quantity at this `unit_price`, which must be sent with it. The flag belongs
@@ -143,6 +148,9 @@ type Adjustment struct {
 
 	// LineItemID The line to which the adjustment applies.
 	LineItemID *string `json:"line_item_id,omitempty"`
+
+	// Metadata Key-value pairs such as a tax rate and code, with the limits of a cart's `metadata`. Shoppers see them.
+	Metadata *Metadata `json:"metadata,omitempty"`
 
 	// Type The kind of an adjustment.
 	Type AdjustmentType `json:"type"`
@@ -305,9 +313,12 @@ type Checkout struct {
 	ExpiresAt time.Time `json:"expires_at"`
 
 	// Holds What the sale uses up, with one entry for each key. Shown only to `Bearer` API keys and in webhooks.
-	Holds     []Hold     `json:"holds,omitempty"`
-	ID        string     `json:"id"`
-	LineItems []LineItem `json:"line_items"`
+	Holds []Hold `json:"holds,omitempty"`
+	ID    string `json:"id"`
+
+	// LineItemIDs The IDs of `line_items`. Present only if the checkout was opened with `line_item_ids`.
+	LineItemIDs []string   `json:"line_item_ids,omitempty"`
+	LineItems   []LineItem `json:"line_items"`
 
 	// Messages A `price_missing` message for each line without a price.
 	Messages []Message `json:"messages,omitempty"`
@@ -376,11 +387,14 @@ type CheckoutCreate struct {
 	// Requires a `storefront` key. Different holds make a different checkout.
 	Holds []HoldInput `json:"holds,omitempty"`
 
+	// LineItemIDs The lines to buy, in any order. The default is the whole cart. Send the same lines as for the quote.
+	LineItemIDs []string `json:"line_item_ids,omitzero"`
+
 	// PrivateMetadata Key-value pairs that shoppers never see, with the limits of `metadata`. Requires a `storefront` key.
 	PrivateMetadata Metadata `json:"private_metadata,omitempty"`
 
-	// QuoteID The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
-	// shipping option has changed since.
+	// QuoteID The `id` of the quote that the shopper saw. The response is a 409 if the total, a price, the selection, the
+	// email, an address or the shipping option has changed since.
 	QuoteID *string `json:"quote_id,omitempty"`
 }
 
@@ -514,7 +528,7 @@ type ExplainedLineItem struct {
 	// Example: The quantity is 3: it was set to 2 and 1 was added.
 	Sentence string `json:"sentence"`
 
-	// SKU Example: TEE-RED
+	// SKU Example: SAMPLE-TEE
 	SKU string `json:"sku"`
 }
 
@@ -607,6 +621,9 @@ type LineItem struct {
 	// Adjustable Present in a cart if a back end priced the line and lets the shopper change its quantity.
 	Adjustable *bool `json:"adjustable,omitempty"`
 
+	// BackEndPrice Present in a request to the quote endpoint if a back end priced the line, so that `prices` cannot change it.
+	BackEndPrice *bool `json:"back_end_price,omitempty"`
+
 	// ID The ID of the line: 128 bits in base64url. It is derived from the SKU and options, so it is the same in
 	// every cart.
 	ID       string  `json:"id"`
@@ -630,13 +647,13 @@ type LineItem struct {
 	// Example: 2
 	Quantity int `json:"quantity"`
 
-	// SKU Example: TEE-RED
+	// SKU Example: SAMPLE-TEE
 	SKU string `json:"sku"`
 
 	// Subtotal is nil if the line has no price.
 	Subtotal *Money `json:"subtotal"`
 
-	// Title Example: Red tee
+	// Title Example: Cotton tee
 	Title *string `json:"title"`
 
 	// UnitPrice is nil if the line has no price.
@@ -688,7 +705,7 @@ type LineItemAdd struct {
 
 	// SKU The product's SKU, 1 to 128 bytes.
 	//
-	// Example: TEE-RED
+	// Example: SAMPLE-TEE
 	SKU string `json:"sku"`
 
 	// Title The product's title, up to 512 bytes.
@@ -825,7 +842,7 @@ type MergedLineItem struct {
 	// Example: 3
 	Now int64 `json:"now"`
 
-	// SKU Example: TEE-RED
+	// SKU Example: SAMPLE-TEE
 	SKU string `json:"sku"`
 }
 
@@ -1112,7 +1129,8 @@ type Problem struct {
 	// QuantityStep The product's quantity step, if the request is not a multiple of it.
 	QuantityStep *int64 `json:"quantity_step,omitempty"`
 
-	// Quote What a cart would cost now, and what the shopper should know before checking out.
+	// Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
+	// lines at the quoted prices. Only nodes of an earlier release omit it.
 	Quote *Quote `json:"quote,omitempty"`
 
 	// SoldBy For a `checkout-conflict` when paying or completing, the ID of the checkout that was completed first.
@@ -1128,21 +1146,38 @@ type Problem struct {
 	Type string `json:"type"`
 }
 
-// Quote What a cart would cost now, and what the shopper should know before checking out.
+// Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
+// lines at the quoted prices. Only nodes of an earlier release omit it.
 type Quote struct {
 	Adjustments []Adjustment `json:"adjustments"`
 
-	// ID An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
-	// `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
-	ID       *string   `json:"id,omitempty"`
-	Messages []Message `json:"messages"`
+	// ID An opaque value that covers the total, the selection, `prices`, the email, both addresses and the shipping
+	// option. Send it as `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes
+	// are upgraded.
+	ID *string `json:"id,omitempty"`
+
+	// LineItemIDs The lines that the quote covers. Present only if the request had `line_item_ids`.
+	LineItemIDs []string  `json:"line_item_ids,omitempty"`
+	Messages    []Message `json:"messages"`
+
+	// Prices The unit prices from the shop's quote endpoint, which replace the cart's. Absent if there are none.
+	Prices []QuotedPrice `json:"prices,omitempty"`
 
 	// ShippingOptions The choices for the cart's `shipping_option`.
 	ShippingOptions []ShippingOption `json:"shipping_options"`
 
+	// Subtotal An amount of money in one currency.
+	Subtotal *Money `json:"subtotal,omitempty"`
+
 	// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
 	// the shop did not respond, or the discounts exceed the total.
 	Total *Total `json:"total"`
+}
+
+// QuoteCreate The parameters of a quote. `null` is the same as omitting a field.
+type QuoteCreate struct {
+	// LineItemIDs The lines to quote, in any order. The default is the whole cart.
+	LineItemIDs []string `json:"line_item_ids,omitzero"`
 }
 
 // QuotedCart A cart with current prices, and its quote.
@@ -1181,7 +1216,8 @@ type QuotedCart struct {
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// Quote What a cart would cost now, and what the shopper should know before checking out.
+	// Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
+	// lines at the quoted prices. Only nodes of an earlier release omit it.
 	Quote Quote `json:"quote"`
 
 	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
@@ -1208,6 +1244,17 @@ type QuotedCart struct {
 	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
 	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// QuotedPrice The price at which a checkout would sell a line.
+type QuotedPrice struct {
+	LineItemID string `json:"line_item_id"`
+
+	// Subtotal An amount of money in one currency.
+	Subtotal Money `json:"subtotal"`
+
+	// UnitPrice An amount of money in one currency.
+	UnitPrice Money `json:"unit_price"`
 }
 
 // Readiness The status of a node that is ready for requests.
@@ -1585,6 +1632,9 @@ type ClientInterface interface {
 	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 	// `pricing-unavailable`.
 	//
+	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
 	// line is checked against the catalog.
 	//
@@ -1592,7 +1642,8 @@ type ClientInterface interface {
 	// `hold_unavailable`. Pending payments of the same cart do not count.
 	//
 	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-	// a different `Cart-Context`. Use a new key each time the shopper confirms.
+	// a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+	// each time the shopper confirms.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 	OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -2133,6 +2184,9 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 // `pricing-unavailable`.
 //
+// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+//
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
 // line is checked against the catalog.
 //
@@ -2140,7 +2194,8 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // `hold_unavailable`. Pending payments of the same cart do not count.
 //
 // For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-// a different `Cart-Context`. Use a new key each time the shopper confirms.
+// a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+// each time the shopper confirms.
 //
 // Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -4110,6 +4165,9 @@ type ClientWithResponsesInterface interface {
 	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 	// `pricing-unavailable`.
 	//
+	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
 	// line is checked against the catalog.
 	//
@@ -4117,7 +4175,8 @@ type ClientWithResponsesInterface interface {
 	// `hold_unavailable`. Pending payments of the same cart do not count.
 	//
 	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-	// a different `Cart-Context`. Use a new key each time the shopper confirms.
+	// a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+	// each time the shopper confirms.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -5254,6 +5313,9 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
 // `pricing-unavailable`.
 //
+// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+//
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
 // line is checked against the catalog.
 //
@@ -5261,7 +5323,8 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // `hold_unavailable`. Pending payments of the same cart do not count.
 //
 // For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-// a different `Cart-Context`. Use a new key each time the shopper confirms.
+// a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+// each time the shopper confirms.
 //
 // Returns a wrapper object for the known response body format(s).
 //

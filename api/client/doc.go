@@ -39,6 +39,8 @@
 // contains the current cart and quote. Show them to the shopper, remove any lines listed in [Problem.NotForSale], and
 // open the checkout again.
 //
+// To buy only some lines, pass [SelectLines] when you ask for the quote. [ExpectQuote] then selects the same lines.
+//
 // A back end can limit what all sales together use up, such as a gift card's value, by passing [CheckoutCreate.Holds]
 // to [Opening]. [ClientWithResponses.GetHoldUsageWithResponse] returns how much of a key is sold and pending.
 //

@@ -27,8 +27,11 @@ func (r QuoteCartResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
 // QuoteCartWithResponse Quote a cart
 //
 // Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
-// total. Call it when you show the cart page, and after each change there. The request has no body, and is always
-// safe to repeat.
+// total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
+//
+// To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
+// ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
+// that does not name `line_item_ids` is ignored.
 //
 // If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
 // no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed

@@ -60,10 +60,10 @@ actions:
     remove: true
   - target: $.components.schemas['CatalogRequest', 'CatalogRequestItem', 'CatalogResponse', 'CatalogItem', 'QuoteRequest', 'QuoteResponse']
     remove: true
-  - target: $.components.schemas['ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
+  - target: $.components.schemas['ShopPrice', 'ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
     remove: true
-  # A body would change the signatures of released methods. Callers add it with Opening.
-  - target: $.paths['/v1/carts/{cart_id}/checkout'].post.requestBody
+  # A body would change the signatures of released methods. Callers add it with Opening or SelectLines.
+  - target: $.paths['/v1/carts/{cart_id}/checkout', '/v1/carts/{cart_id}/quote'].post.requestBody
     remove: true
   # Go-specific documentation.
   - target: $.paths['/v1/carts/{cart_id}/events'].get

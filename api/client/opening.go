@@ -19,11 +19,11 @@ func Opening(body CheckoutCreate) RequestEditorFn {
 func ExpectTotal(total Money) RequestEditorFn { return Opening(CheckoutCreate{ExpectedTotal: &total}) }
 
 // ExpectQuote is an [Opening] that states the quote that the shopper saw. The checkout then opens only with that quote's
-// total, email, addresses and shipping option.
+// selection, total, email, addresses and shipping option.
 //
-// If a node of an earlier release rejects the quote's ID, a [Session] repeats the request with only the total.
+// If a node of an earlier release rejects the quote's ID, a [Session] repeats the request without the ID.
 func ExpectQuote(quote Quote) RequestEditorFn {
-	return Opening(CheckoutCreate{QuoteID: quote.ID, ExpectedTotal: quote.Total})
+	return Opening(CheckoutCreate{QuoteID: quote.ID, ExpectedTotal: quote.Total, LineItemIDs: quote.LineItemIDs})
 }
 
 // rejectsQuoteID reports whether a node may have rejected r with err only because r opens a checkout with a quote_id.
@@ -40,16 +40,8 @@ func rejectsQuoteID(r *http.Request, err error) bool {
 // dropQuoteID removes quote_id from the body of r, and reports whether it did. It leaves a body without expected_total
 // alone, because the checkout would then open at any total.
 func dropQuoteID(r *http.Request) bool {
-	if r.GetBody == nil {
-		return false
-	}
-	body, err := r.GetBody()
-	if err != nil {
-		return false
-	}
-	defer body.Close()
 	var fields map[string]*json.RawMessage // nil if absent or null
-	if err := json.NewDecoder(body).Decode(&fields); err != nil {
+	if !decodeBody(r, &fields) {
 		return false
 	}
 	if fields["quote_id"] == nil || fields["expected_total"] == nil {

@@ -36,6 +36,9 @@ func (c *ClientWithResponses) send(
 	}
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode == http.StatusOK {
+		err = checkSelection(r, content) // the client may have no Session
+	}
 	return response, content, err
 }
 
@@ -61,4 +64,17 @@ func setBody(r *http.Request, value any) error {
 	r.ContentLength = int64(len(content))
 	r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil }
 	return rewind(r)
+}
+
+// decodeBody decodes a copy of the JSON body of r into value, and reports whether it could.
+func decodeBody(r *http.Request, value any) bool {
+	if r.GetBody == nil {
+		return false
+	}
+	body, err := r.GetBody()
+	if err != nil {
+		return false
+	}
+	defer body.Close()
+	return json.NewDecoder(body).Decode(value) == nil
 }

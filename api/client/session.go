@@ -78,6 +78,9 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		response, body, err := s.exchange(r)
 		switch {
 		case err == nil:
+			if err := checkSelection(r, body); err != nil {
+				return nil, err
+			}
 			return response, s.updateFrom(r, response, body)
 		case includesCart(err), problemName(err) == "customer-erased": // customer-erased clears the context, because the next cart is a new one
 			s.Context = response.Header.Get("Cart-Context")

@@ -18,8 +18,9 @@ const (
 
 // A QuoteRequest asks for a cart's discounts, shipping, tax and fees.
 type QuoteRequest struct {
-	Purpose Purpose     `json:"purpose"`
-	Cart    client.Cart `json:"cart"`
+	Purpose Purpose `json:"purpose"`
+	// Cart has only the selected lines if the shopper buys some of them. A line that a back end priced has BackEndPrice set.
+	Cart client.Cart `json:"cart"`
 }
 
 // A QuoteResponse holds what the shop adds to a cart's subtotal, and what it tells the shopper. All fields are optional.
@@ -31,6 +32,15 @@ type QuoteResponse struct {
 	PrivateMetadata map[string]string `json:"private_metadata,omitempty"`
 	// Holds are ignored unless the purpose is [PurposeCheckout].
 	Holds []Hold `json:"holds,omitempty"`
+	// Prices replace the catalog's prices in the quote and the checkout. The cart keeps the catalog's.
+	Prices []Price `json:"prices,omitempty"`
+}
+
+// A Price is the unit price of a line for this customer, country or quantity. It is ignored if a back end priced the line.
+type Price struct {
+	// LineItemID must be the ID of a line in the request's cart, and may appear only once.
+	LineItemID string `json:"line_item_id"`
+	UnitPrice  int64  `json:"unit_price"`
 }
 
 // A Hold is a quantity that the sale uses up, such as the only use of a code or a part of a gift card's value. A payment
@@ -69,6 +79,9 @@ type Adjustment struct {
 	DiscountCode string `json:"discount_code,omitempty"`
 	// LineItemID, if set, must be the ID of a line in the request's cart.
 	LineItemID string `json:"line_item_id,omitempty"`
+	// Metadata, such as a tax rate and code, reaches the shopper, the checkout and its webhooks. It is a pointer so that
+	// adjustments stay comparable.
+	Metadata *map[string]string `json:"metadata,omitempty"`
 }
 
 // A ShippingOption is a way of delivery that the shopper can choose. The chosen ID becomes the cart's shipping option.

@@ -72,6 +72,7 @@ type Checkout struct {
 	Payment                         *Payment     // the attempt that completed the checkout, or else the latest; nil if none
 	OtherPayments                   []Payment    // the other attempts that have a reference, oldest first; for back ends only
 	Holds                           []hold.Hold  // one for each key, sorted by hash; for back ends only
+	Selected                        bool         // the checkout was opened for a selection, and not for the whole cart
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	optionsErased   bool

@@ -23,6 +23,9 @@
 // ([Turn]) of each cart involved. No key can be claimed twice. Of several open checkouts of one cart, only the first to
 // be completed succeeds, and the others fail with a [ConflictError].
 //
+// A checkout may cover a selection of lines. Its sale leaves the other lines in the cart, but still takes the cart's sale
+// number, because the checkouts of a cart share its discount codes.
+//
 // # Payment attempts
 //
 // A payment that cannot be released must not be taken for a checkout that may lose such a race.

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
+	"cartd/internal/selection"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
@@ -32,6 +33,8 @@ type OpenRequest struct {
 	QuoteID string
 	// Holds may be set only by a trusted caller. They are added to those of the catalog and the quote endpoint.
 	Holds []hold.Hold
+	// Selection limits the checkout to these lines, unless it is nil. It must not be empty.
+	Selection []rules.LineID
 }
 
 // Opened is the result of [Service.Open].
@@ -45,18 +48,25 @@ type Opened struct {
 // offer and adjustments. It returns a [ConflictError] with the current cart and its quote if items were removed, sold
 // or repriced since, the catalog or the shop objects to the offer, a hold does not fit, or its quote does not match
 // q.QuoteID or q.ExpectedTotal. If the shop does not respond, the reason is [quote.Unavailable]. A retry with the same
-// q.Key returns the earlier checkout, without calling the shop or comparing a quote.
+// q.Key returns the earlier checkout, without calling the shop or comparing a quote. It must have the same selection.
 //
 // Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
 	defer s.counts.countOutcome(&err)
+	if err := s.checkSelection(q.Selection); err != nil {
+		return Opened{}, err
+	}
+	ctx = selection.NewContext(ctx, q.Selection)
 	opening := s.quotes.Open(q.Cart, q.Access)
 	opened, err := s.openOffer(ctx, q, opening)
 	err = withReview(ctx, opening, err)
-	if err == nil && opened.Replayed { // another sale may have blocked the replayed checkout since it was opened
-		err = s.setSoldBy(ctx, opened.Checkout)
+	if err != nil || !opened.Replayed {
+		return opened, err
 	}
-	return opened, err
+	if !opened.openedFor(q.Selection) {
+		return Opened{}, errOtherSelection
+	}
+	return opened, s.setSoldBy(ctx, opened.Checkout) // another sale may have blocked the checkout since it was opened
 }
 
 func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.Opening) (Opened, error) {
@@ -76,7 +86,7 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.O
 			return s.replay(ctx, key, err)
 		}
 		carts := s.sources(q.Cart, d.state, d.CreatedAt)
-		found, err := s.query(ctx, Inquiry{Key: key, Keys: d.claim.Keys, Carts: carts, Now: d.CreatedAt})
+		found, err := s.query(ctx, Inquiry{Key: key, Keys: d.keysToCheck(), Carts: carts, Now: d.CreatedAt})
 		switch {
 		case err != nil:
 			return Opened{}, err
@@ -116,7 +126,8 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*draft, error) {
 	if err := rules.Unmet(state, rules.Request{IfMatch: q.IfMatch}); err != nil {
 		return nil, err
 	}
-	d := &draft{state: state}
+	d := &draft{state: state, view: rules.View{Selection: q.Selection}}
+	d.Selected = q.Selection != nil
 	d.Offer, d.claim, err = d.view.ReadOffer(q.Cart, state, q.Context, q.Access.Trusted, s.carts.Limits())
 	if hasReason(err, Conflict) {
 		err = &ConflictError{Err: err, Cart: state}

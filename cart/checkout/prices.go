@@ -25,7 +25,7 @@ var (
 	errTotalChanged = &rules.Error{Reason: Conflict, Detail: "the total is not expected_total; review the quote and open the checkout again"}
 	errQuoteChanged = &rules.Error{
 		Reason: Conflict,
-		Detail: "the total, the email, an address or the shipping option differs from the quote in quote_id; " +
+		Detail: "the total, a price, the selection, the email, an address or the shipping option differs from the quote in quote_id; " +
 			"review the cart and open the checkout again",
 	}
 	errTotalRequired = &rules.Error{
@@ -34,7 +34,7 @@ var (
 	}
 )
 
-// price checks the offer of d against the catalog, and adds its adjustments, private metadata and holds to the checkout.
+// price checks the offer of d against the catalog, and adds its prices, adjustments, private metadata and holds to the checkout.
 // It returns a [ConflictError] if the offer cannot be sold on the terms that the caller expects.
 func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *quote.Opening) error {
 	if err := s.checkTerms(q, d); err != nil {
@@ -54,9 +54,23 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 		return err
 	}
 	d.Adjustments, d.PrivateMetadata = result.Adjustments, rules.MergePairs(q.PrivateMetadata, private)
+	d.takePrices(&result)
 	d.Holds = hold.Merge(result.Holds, q.Holds)
 	d.dropUnofferedOption(result.ShippingOptions)
 	return nil
+}
+
+// takePrices freezes the lines that the shop has priced at those prices.
+func (d *draft) takePrices(q *quote.Quote) {
+	repriced := q.Repriced // in the order of d.Lines
+	for i := range d.Lines {
+		if len(repriced) > 0 && repriced[0].ID == d.Lines[i].ID {
+			d.Lines[i].UnitPrice = new(repriced[0].UnitPrice)
+			d.Lines[i].Subtotal = new(repriced[0].Subtotal)
+			repriced = repriced[1:]
+		}
+	}
+	d.Subtotal = q.Subtotal
 }
 
 // needsExpectation reports whether q lacks the QuoteID or ExpectedTotal that a shopper must send if the total comes from
@@ -102,11 +116,14 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	own := q.Adjustments != nil || len(q.PrivateMetadata) > 0 || len(q.Holds) > 0
 	delivery := d.ShippingAddress != nil || d.BillingAddress != nil || d.ShippingOption != nil
 	usesSelling := asksShop || own || delivery || q.ExpectedTotal != nil
+	usesTaxID := hasTaxID(d.ShippingAddress) || hasTaxID(d.BillingAddress)
 	switch {
 	case usesSelling && !s.allKnow(rules.WireSelling):
 		return rules.ErrSellingPending // an older node would complete the checkout without its total and addresses
 	case q.QuoteID != "" && !s.allKnow(wire.Orders):
 		return rules.ErrSellingPending // quotes have no ID yet, so a conflict would be wrong
+	case usesTaxID && !s.allKnow(wire.Orders):
+		return rules.ErrSellingPending // an older node would send the webhooks without it
 	case own && !q.Access.Trusted:
 		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments, private_metadata and holds"}
 	case asksShop && q.Adjustments != nil:
@@ -120,6 +137,8 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	}
 	return nil
 }
+
+func hasTaxID(a *rules.Address) bool { return a != nil && a.TaxID != "" }
 
 // checkAdjustments validates a back end's own adjustments, private metadata and holds. Unlike a quote endpoint, the caller
 // can correct discounts that exceed the total, so those are invalid too.

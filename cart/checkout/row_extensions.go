@@ -21,6 +21,7 @@ type goodsExtension struct {
 	ShippingOption *string            `msgpack:"shipping_option,omitempty"`
 	OptionsErased  bool               `msgpack:"options_erased,omitempty"`
 	Holds          []storedHold       `msgpack:"holds,omitempty"`
+	Selected       bool               `msgpack:"selected,omitempty"`
 }
 
 type personalExtension struct {
@@ -39,6 +40,7 @@ type (
 		Included     bool         `msgpack:"included,omitempty"`
 		DiscountCode string       `msgpack:"code,omitempty"`
 		Line         rules.LineID `msgpack:"line"`
+		Metadata     []storedPair `msgpack:"metadata,omitempty"`
 	}
 	storedAddress struct {
 		Name       string `msgpack:"name,omitempty"`
@@ -50,6 +52,7 @@ type (
 		PostalCode string `msgpack:"postal_code,omitempty"`
 		Country    string `msgpack:"country"`
 		Phone      string `msgpack:"phone,omitempty"`
+		TaxID      string `msgpack:"tax_id,omitempty"`
 	}
 	storedHold struct {
 		Key          string       `msgpack:"-"`
@@ -66,14 +69,12 @@ type (
 )
 
 func (c *Checkout) extensions() (goodsExtension, personalExtension) {
-	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased}
+	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected}
 	p := personalExtension{ShippingAddress: (*storedAddress)(c.ShippingAddress), BillingAddress: (*storedAddress)(c.BillingAddress)}
 	for _, a := range c.Adjustments {
-		g.Adjustments = append(g.Adjustments, storedAdjustment(a))
+		g.Adjustments = append(g.Adjustments, storeAdjustment(a))
 	}
-	for _, pair := range c.PrivateMetadata {
-		p.PrivateMetadata = append(p.PrivateMetadata, storedPair(pair))
-	}
+	p.PrivateMetadata = storePairs(c.PrivateMetadata)
 	for _, h := range c.Holds {
 		g.Holds = append(g.Holds, storedHold(h))
 		p.HoldKeys = append(p.HoldKeys, h.Key)
@@ -85,18 +86,48 @@ func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
 	c.ShippingOption = g.ShippingOption
 	c.ShippingAddress, c.BillingAddress = (*rules.Address)(p.ShippingAddress), (*rules.Address)(p.BillingAddress)
 	c.optionsErased = g.OptionsErased
+	c.Selected = g.Selected
+	c.claim.Lines = c.selection()
 	for _, a := range g.Adjustments {
-		c.Adjustments = append(c.Adjustments, quote.Adjustment(a))
+		c.Adjustments = append(c.Adjustments, loadAdjustment(a))
 	}
-	for _, pair := range p.PrivateMetadata {
-		c.PrivateMetadata = append(c.PrivateMetadata, rules.Pair(pair))
-	}
+	c.PrivateMetadata = loadPairs(p.PrivateMetadata)
 	for i, h := range g.Holds {
 		if i < len(p.HoldKeys) {
 			h.Key = p.HoldKeys[i]
 		}
 		c.Holds = append(c.Holds, hold.Hold(h))
 	}
+}
+
+func storeAdjustment(a quote.Adjustment) storedAdjustment {
+	s := storedAdjustment{Type: a.Type, Label: a.Label, Amount: a.Amount, Included: a.Included, DiscountCode: a.DiscountCode, Line: a.Line}
+	if a.Metadata != nil {
+		s.Metadata = storePairs(*a.Metadata)
+	}
+	return s
+}
+
+func loadAdjustment(s storedAdjustment) quote.Adjustment {
+	a := quote.Adjustment{Type: s.Type, Label: s.Label, Amount: s.Amount, Included: s.Included, DiscountCode: s.DiscountCode, Line: s.Line}
+	if len(s.Metadata) > 0 {
+		a.Metadata = new(loadPairs(s.Metadata))
+	}
+	return a
+}
+
+func storePairs(pairs []rules.Pair) (stored []storedPair) {
+	for _, p := range pairs {
+		stored = append(stored, storedPair(p))
+	}
+	return stored
+}
+
+func loadPairs(stored []storedPair) (pairs []rules.Pair) {
+	for _, p := range stored {
+		pairs = append(pairs, rules.Pair(p))
+	}
+	return pairs
 }
 
 // appendExtension appends the encoding of an extension to b, unless the extension is empty.

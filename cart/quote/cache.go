@@ -133,9 +133,15 @@ func (c *cache) removeLocked(id rules.ID) {
 // sizeOf estimates the bytes of memory that the entry for r takes.
 func sizeOf(r *Response) int {
 	const overhead = 512 // the entry, its channel, and its places in the map and the queue
-	n := overhead
+	const priceSize = 48 // a line ID and an amount, in a map that is half full
+	n := overhead + len(r.Prices)*priceSize
 	for _, a := range r.Adjustments {
 		n += int(unsafe.Sizeof(a)) + len(a.Type) + len(a.Label) + len(a.DiscountCode)
+		if a.Metadata != nil {
+			for _, p := range *a.Metadata {
+				n += int(unsafe.Sizeof(p)) + len(p.Name) + len(p.Value)
+			}
+		}
 	}
 	for _, o := range r.ShippingOptions {
 		n += int(unsafe.Sizeof(o)) + len(o.ID) + len(o.Label)

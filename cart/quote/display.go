@@ -3,12 +3,14 @@ package quote
 import (
 	"context"
 
+	"github.com/cespare/xxhash/v2"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/selection"
 )
 
 // Quote updates the outdated prices, titles and images of a cart, and returns the resulting state with its quote. If
@@ -35,18 +37,18 @@ type request struct {
 	notForSale []rules.LineView // set by display
 }
 
-// display reprices the cart, which was read as state, and returns the result with its quote.
+// display reprices the cart, which was read as state, and returns the result with its quote. If ctx has a selection,
+// only those lines are repriced and quoted.
 func (r *request) display(ctx context.Context, state *rules.State) (*rules.State, Quote, error) {
 	s := r.service
 	ctx, span := s.begin(ctx, Display)
 	defer span.End()
-	var view rules.View
+	view := r.view(ctx, state)
 	if err := s.gate(); err != nil {
-		check := rules.Catalogs{}.Check(state, false)
-		view.Read(r.id, state, s.carts.Limits())
+		check := rules.Catalogs{}.Check(view.State(), false)
 		return state, s.withoutShop(span, &view, messagesOf(&check)), nil
 	}
-	check := r.check(ctx, state, nil)
+	check := r.check(ctx, view.State(), nil)
 	answered := !check.Unanswered
 	var messages []Message
 	if len(check.Outdated)+len(check.Retitled) > 0 {
@@ -59,26 +61,40 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		span.SetAttributes(attribute.Int("cartd.repriced_lines", lines))
 		// Lines that were added meanwhile keep the price of their add. A checkout verifies it.
 		messages = priceChanges(check.Outdated, repriced)
-		state, check = repriced, r.prices.Check(repriced, false)
+		state = repriced
+		view = r.view(ctx, state)
+		check = r.prices.Check(view.State(), false)
+	}
+	if view.Selection != nil && len(view.Lines) == 0 {
+		return state, Quote{Selection: []rules.LineID{}}, nil
 	}
 	r.notForSale, messages = check.NotForSale, append(messages, messagesOf(&check)...)
-	view.Read(r.id, state, s.carts.Limits())
 	var response Response
-	if answered && s.Asks(state) {
+	if answered && s.Asks(view.State()) {
 		response, answered = r.askForDisplay(ctx, &view)
 	}
 	if !answered {
 		return state, s.withoutShop(span, &view, messages), nil
 	}
+	if err := s.checkSupported(&response); err != nil {
+		return nil, Quote{}, err
+	}
 	q := assemble(&view, messages, &response)
 	if q.Total != nil {
-		q.ID = s.identify(&view, *q.Total)
+		q.ID = s.identify(&view, *q.Total, q.Repriced)
 	}
 	return state, q, nil
 }
 
+// view returns the view of the lines of state that ctx selects.
+func (r *request) view(ctx context.Context, state *rules.State) rules.View {
+	v := rules.View{Selection: selection.FromContext(ctx)}
+	v.Read(r.id, state, r.service.carts.Limits())
+	return v
+}
+
 // check compares state with the catalog. If that needs a call to the shop, as it always does for a checkout, the call
-// also covers whole, if not nil.
+// also covers the selected lines of whole, if not nil.
 func (r *request) check(ctx context.Context, state, whole *rules.State) rules.PriceCheck {
 	check := r.prices.Check(state, r.texts)
 	confirms := cart.IsCheckout(ctx) && r.service.pricer.HasLiveCatalog()
@@ -86,7 +102,8 @@ func (r *request) check(ctx context.Context, state, whole *rules.State) rules.Pr
 		return check
 	}
 	if whole != nil && whole != state {
-		r.prices.Check(whole, r.texts)
+		selected := r.view(ctx, whole)
+		r.prices.Check(selected.State(), r.texts)
 	}
 	ctx, cancel := r.service.shopContext(ctx)
 	defer cancel()
@@ -99,7 +116,8 @@ func (r *request) askForDisplay(ctx context.Context, v *rules.View) (Response, b
 	s := r.service
 	ctx, cancel := s.shopContext(ctx)
 	defer cancel()
-	response, shared, err := s.cache.get(ctx, r.id, v.Version(), func() (Response, error) {
+	version := v.Version() ^ xxhash.Sum64String(selection.Key(v.Selection)) // to the shop, another selection is another cart
+	response, shared, err := s.cache.get(ctx, r.id, version, func() (Response, error) {
 		response, err := s.shop.Quote(ctx, Display, v)
 		response.PrivateMetadata, response.Holds = nil, nil
 		return response, err
@@ -132,5 +150,5 @@ func (s *Service) countUnavailable(span trace.Span) {
 func (s *Service) withoutShop(span trace.Span, v *rules.View, messages []Message) Quote {
 	s.countUnavailable(span)
 	messages = append(messages, Message{Code: PricingUnavailable, Severity: Error, Detail: unavailableDetail})
-	return Quote{Messages: append(messages, emailMessages(v)...)}
+	return Quote{Selection: selection.Found(v), Subtotal: v.Subtotal, Messages: append(messages, emailMessages(v)...)}
 }

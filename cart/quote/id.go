@@ -4,24 +4,21 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strconv"
+	"strings"
 
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/selection"
 )
 
-// versioned is an optional interface of [Carts]. Without it, all nodes are assumed to run this release.
-type versioned interface {
-	AllKnow(wire uint64) bool
-}
-
-// identify returns the ID of a quote with the given total for the cart v. It returns "" until all nodes are upgraded,
-// because an older node would reject an opening that names the ID.
-func (s *Service) identify(v *rules.View, total int64) string {
-	if cluster, ok := s.carts.(versioned); ok && !cluster.AllKnow(wire.Orders) {
+// identify returns the ID of a quote with the given total and prices for the cart v. It returns "" until all nodes are
+// upgraded, because an older node would reject an opening that names the ID.
+func (s *Service) identify(v *rules.View, total int64, repriced []rules.LineView) string {
+	if !s.upgraded() {
 		return ""
 	}
-	return idOf(v, total)
+	return idOf(v, total, repriced)
 }
 
 // idSize is the number of bytes of the hash in an ID.
@@ -32,7 +29,7 @@ const idSize = 16
 //
 // Nodes of different releases must agree on the result. To cover a new term, add a field that is empty unless the
 // term is used.
-func idOf(v *rules.View, total int64) string {
+func idOf(v *rules.View, total int64, repriced []rules.LineView) string {
 	email, _ := v.Email()
 	option, _ := v.ShippingOption()
 	shipping, _ := v.ShippingAddress()
@@ -46,6 +43,8 @@ func idOf(v *rules.View, total int64) string {
 	terms.add("shipping_option", option)
 	terms.addAddress("shipping_address.", &shipping)
 	terms.addAddress("billing_address.", &billing)
+	terms.add("line_item_ids", selection.Key(selection.Found(v)))
+	terms.addPrices(repriced)
 
 	sum := sha256.Sum256(terms)
 	return base64.RawURLEncoding.EncodeToString(sum[:idSize])
@@ -75,4 +74,14 @@ func (f *idFields) addAddress(prefix string, a *rules.Address) {
 	f.add(prefix+"postal_code", a.PostalCode)
 	f.add(prefix+"country", a.Country)
 	f.add(prefix+"phone", a.Phone)
+	f.add(prefix+"tax_id", a.TaxID)
+}
+
+func (f *idFields) addPrices(lines []rules.LineView) {
+	var prices []string
+	for _, l := range lines {
+		prices = append(prices, l.ID.String()+"="+strconv.FormatInt(l.UnitPrice, 10))
+	}
+	slices.Sort(prices) // regions may not agree on the line order yet
+	f.add("prices", strings.Join(prices, ","))
 }

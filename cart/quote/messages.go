@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"cartd/cart/rules"
+	"cartd/internal/selection"
 )
 
 // priceChanges returns a message for each of the outdated lines that has another price in the state now. A line that
@@ -44,10 +45,17 @@ func messagesOf(check *rules.PriceCheck) (messages []Message) {
 
 // assemble combines cartd's own findings about the cart v with the shop's response.
 func assemble(v *rules.View, own []Message, r *Response) Quote {
-	q := Quote{Adjustments: r.Adjustments, ShippingOptions: r.ShippingOptions}
-	q.Messages = slices.Concat(own, r.Messages, shippingMessages(v, r), emailMessages(v))
-	switch total, ok := Total(v.Subtotal, r.Adjustments); {
-	case !ok || !v.Priced():
+	priced := applyPrices(v, r.Prices, linesNotForSale(own))
+	q := Quote{
+		Selection:       selection.Found(v),
+		Repriced:        priced.repriced,
+		Subtotal:        priced.subtotal,
+		Adjustments:     r.Adjustments,
+		ShippingOptions: r.ShippingOptions,
+	}
+	q.Messages = slices.Concat(priced.dropResolved(own), r.Messages, shippingMessages(v, r), emailMessages(v))
+	switch total, ok := Total(q.Subtotal, r.Adjustments); {
+	case !ok || !priced.complete:
 	case total < 0:
 		q.Messages = append(q.Messages, excessiveDiscounts(r.Adjustments)...)
 	default:

@@ -10,7 +10,7 @@ import (
 // Opening prices one attempt to open a checkout. It is not safe for concurrent use.
 type Opening struct {
 	request request
-	quote   *Quote // the result of Price, if the offer was the whole cart
+	quote   *Quote // the result of Price, if the offer was all that Review would quote
 }
 
 // Open returns the Opening for a request that is authorized for the cart id.
@@ -65,13 +65,16 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		}
 		s.cache.forget(o.request.id) // or the cart page would go back to the total that this one replaces
 	}
+	if err := s.checkSupported(&response); err != nil {
+		return Quote{}, nil, err
+	}
 	q := assemble(offer, messagesOf(&check), &response)
 	switch {
 	case q.Total == nil:
 	case asksShop:
-		q.ID = s.identify(offer, *q.Total)
+		q.ID = s.identify(offer, *q.Total, q.Repriced)
 	default:
-		q.ID = s.identify(offer, check.Subtotal)
+		q.ID = s.identify(offer, check.Subtotal, nil)
 	}
 	if offer.Covers(state) {
 		o.quote = &q
@@ -94,9 +97,9 @@ type Review struct {
 	NotForSale []rules.LineView // the lines of Cart that are not for sale
 }
 
-// Review updates the outdated prices of the cart in state, and quotes the result. It covers the whole cart, whatever
-// caused the conflict, because the next attempt will offer all of it. It reuses the catalog's listings from
-// [Opening.Price], and also the shop's response if the offer was the whole cart.
+// Review updates the outdated prices of the cart in state, and quotes the result. It covers the whole cart or
+// selection, whatever caused the conflict, because the next attempt will offer all of it. It reuses the catalog's listings
+// from [Opening.Price], and also the shop's response if the offer had all of those units.
 func (o *Opening) Review(ctx context.Context, state *rules.State) (Review, error) {
 	if o.quote != nil {
 		return Review{Cart: state, Quote: *o.quote}, nil

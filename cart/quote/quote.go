@@ -16,12 +16,19 @@ type Quote struct {
 	Messages        []Message
 	Total           *int64 // nil if a line has no price, the shop did not respond, or discounts exceed the total
 
-	// ID is an opaque value that covers the total, the email, both addresses and the shipping option. It is empty if
-	// there is no total, and until all nodes are upgraded.
+	// ID is an opaque value that covers the total, the selection, the prices, the email, both addresses and the shipping
+	// option. It is empty if there is no total, and until all nodes are upgraded.
 	ID string
 
 	// Holds come from the catalog and the shop. Only [Opening.Price] sets them, and shoppers must not see them.
 	Holds []hold.Hold
+
+	// Selection has those of the selected lines that are in the cart. It is nil if the quote is for the whole cart.
+	Selection []rules.LineID
+	// Repriced has the lines that the shop has priced, at those prices and in the cart's order.
+	Repriced []rules.LineView
+	// Subtotal is the sum of the quoted lines that have a price, with the prices in Repriced.
+	Subtotal int64
 }
 
 // Adjustment is a discount, shipping cost, tax or fee.
@@ -31,6 +38,9 @@ type Adjustment struct {
 	Included     bool         // the amount is already part of the prices, and does not change the total
 	DiscountCode string       // optional
 	Line         rules.LineID // zero if the adjustment concerns the whole cart
+
+	// Metadata is nil if there is none, and sorted by name. It is a pointer so that adjustments stay comparable.
+	Metadata *[]rules.Pair
 }
 
 // The types of adjustments.

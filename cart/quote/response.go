@@ -16,6 +16,9 @@ type Response struct {
 	Messages        []Message
 	PrivateMetadata []rules.Pair // kept with a checkout, and never shown to the shopper
 	Holds           []hold.Hold  // ignored in a quote for display
+
+	// Prices has unit prices that replace the catalog's. They do not apply to a line that a back end priced.
+	Prices map[rules.LineID]int64
 }
 
 // Bounds on a [Response]. Lengths are in bytes of UTF-8.
@@ -42,11 +45,20 @@ func (r *Response) Check(v *rules.View) error {
 	if c.err != nil {
 		return c.err
 	}
+	if err := c.prices(r.Prices); err != nil {
+		return err
+	}
+	priced := applyPrices(v, r.Prices, nil)
+	limit := max(MaxAmount, v.Subtotal)
+	tooLarge := priced.overflow || priced.subtotal > limit
+	if tooLarge && len(priced.repriced) > 0 {
+		return invalid("/prices", "the prices make the subtotal too large")
+	}
 	// While a line has no price there is no total, so deductions may exceed the subtotal of the other lines.
-	switch total, ok := Total(v.Subtotal, r.Adjustments); {
-	case !ok || total > max(MaxAmount, v.Subtotal):
+	switch total, ok := Total(priced.subtotal, r.Adjustments); {
+	case !ok || total > limit:
 		return invalid("/adjustments", "the adjustments make the total too large")
-	case total < 0 && v.Priced() && !slices.ContainsFunc(r.Adjustments, isDeduction):
+	case total < 0 && priced.complete && !slices.ContainsFunc(r.Adjustments, isDeduction):
 		return invalid("/adjustments", "the adjustments make the total negative: %d", total)
 	}
 	return rules.CheckMetadata("/private_metadata", r.PrivateMetadata)
@@ -91,6 +103,9 @@ func (c *checker) adjustment(a Adjustment) {
 		c.report("amount", fmt.Sprintf("is %d, which would raise the total; a discount must have a negative amount", a.Amount))
 	}
 	c.subject(a.DiscountCode, a.Line)
+	if c.err == nil && a.Metadata != nil {
+		c.err = rules.CheckMetadata("/adjustments/"+strconv.Itoa(c.index)+"/metadata", *a.Metadata)
+	}
 }
 
 func (c *checker) shippingOption(o ShippingOption, earlier []ShippingOption) {
@@ -125,16 +140,17 @@ func (c *checker) subject(code string, line rules.LineID) {
 	if code != "" {
 		c.report("discount_code", rules.IdentifierViolation(code, rules.MaxCode))
 	}
-	if line == (rules.LineID{}) {
-		return
+	if line != (rules.LineID{}) && !c.hasLine(line) {
+		c.report("line_item_id", "names the line "+line.String()+", which is not in the cart")
 	}
+}
+
+func (c *checker) hasLine(line rules.LineID) bool {
 	if c.lines == nil {
 		c.lines = make(map[rules.LineID]bool, len(c.view.Lines))
 		for i := range c.view.Lines {
 			c.lines[c.view.Lines[i].ID] = true
 		}
 	}
-	if !c.lines[line] {
-		c.report("line_item_id", "names the line "+line.String()+", which is not in the cart")
-	}
+	return c.lines[line]
 }

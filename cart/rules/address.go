@@ -10,6 +10,8 @@ import (
 // over Line1 and Line2.
 type Address struct {
 	Name, Company, Line1, Line2, City, Region, PostalCode, Country, Phone string
+
+	TaxID string // such as a VAT number; its format is not checked
 }
 
 // Maximum lengths, in bytes of UTF-8.
@@ -19,10 +21,10 @@ const (
 )
 
 // addressFields are the JSON names of an address's fields, in their stored order. New fields go at the end.
-var addressFields = [...]string{"name", "company", "line1", "line2", "city", "region", "postal_code", "country", "phone"}
+var addressFields = [...]string{"name", "company", "line1", "line2", "city", "region", "postal_code", "country", "phone", "tax_id"}
 
 func (a *Address) fields() [len(addressFields)]*string {
-	return [...]*string{&a.Name, &a.Company, &a.Line1, &a.Line2, &a.City, &a.Region, &a.PostalCode, &a.Country, &a.Phone}
+	return [...]*string{&a.Name, &a.Company, &a.Line1, &a.Line2, &a.City, &a.Region, &a.PostalCode, &a.Country, &a.Phone, &a.TaxID}
 }
 
 // normalized returns a as a cart stores it, or nil if a is nil. The canonical form of a command has the address as it
@@ -87,7 +89,11 @@ func (a *Address) encode() *string {
 	}
 	var b strings.Builder
 	for _, field := range a.fields() {
-		b.WriteString(Trim(*field))
+		value := Trim(*field)
+		if field == &a.TaxID && value == "" {
+			break // an address without a tax ID has the same encoding, and so the same operation id, in every release
+		}
+		b.WriteString(value)
 		b.WriteByte(0)
 	}
 	return new(b.String())
@@ -117,6 +123,11 @@ var countries = strings.Fields(`
 // Sark, Diego Garcia, Ceuta and Melilla, the Canary Islands, Tristan da Cunha and Northern Ireland. Reserved codes that
 // name a group of countries, such as EU, or that only duplicate a country's code, such as UK, are left out.
 var territories = []string{"AC", "CP", "CQ", "DG", "EA", "IC", "TA", "XI"}
+
+// setsTaxID reports whether an optional address of an [Update] has a tax ID.
+func setsTaxID(update **Address) bool {
+	return update != nil && *update != nil && Trim((*update).TaxID) != ""
+}
 
 // address validates an optional address of an [Update].
 func (f *faults) address(pointer string, update **Address) {

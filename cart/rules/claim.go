@@ -15,6 +15,10 @@ type Claim struct {
 	Keys  []SaleKey // keys of the sold entries, sorted
 	Dots  crdt.Dots // dots of all entries that the shopper saw
 	Terms crdt.Dots // dots of the discount codes that the shopper saw, the note, and back-end prices
+
+	// Lines lists the sold lines if the offer had a selection, and is nil otherwise. Terms alone cannot identify their
+	// prices, because a login writes the prices of several lines in one event. It is not a part of a claim's encoding.
+	Lines []LineID `msgpack:"-"`
 }
 
 // SaleKey identifies a cart entry across all carts and regions, so that it can be sold only once. It is the entry's
@@ -275,6 +279,9 @@ func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 // adds remain and the price is not adjustable, because by default only a back end can add to such a line.
 func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, remaining crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
+		return false
+	}
+	if sold.Lines != nil && !slices.Contains(sold.Lines, lineIDOf(l.Key)) {
 		return false
 	}
 	onlyAdds := !slices.ContainsFunc(remaining, func(x crdt.Entry) bool { return x.Kind == crdt.Assignment || x.N < 0 })

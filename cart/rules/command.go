@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
+	"cartd/internal/wire"
 )
 
 // Command is one requested edit of a cart. It becomes at most one event.
@@ -209,6 +210,10 @@ func (c RemoveCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 }
 
 func (c Update) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
+	hasTaxID := setsTaxID(c.ShippingAddress) || setsTaxID(c.BillingAddress)
+	if hasTaxID && e.Wire != nil && e.Wire() < wire.Orders {
+		return nil, ErrSellingPending // an older node would leave the tax ID out of a checkout and an export
+	}
 	if c.setsDelivery() {
 		if err := e.requireSelling(); err != nil {
 			return nil, err

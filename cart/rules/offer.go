@@ -38,6 +38,11 @@ const CheckoutConflict Reason = "checkout-conflict"
 var (
 	errNotAsShown   = &Error{Reason: CheckoutConflict, Detail: "an item shown under this Cart-Context was removed, sold or repriced; review the cart and open the checkout again"}
 	errNothingShown = &Error{Reason: Invalid, Detail: "the cart was empty at this Cart-Context, so there is nothing to check out"}
+
+	errSelectionNotShown = &Error{
+		Reason: CheckoutConflict,
+		Detail: "a line in line_item_ids was not in the cart at this Cart-Context; review the cart and open the checkout again",
+	}
 )
 
 // MaxOrderID is the maximum length of an order id, in bytes.
@@ -63,23 +68,36 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 
 // ReadOffer is like [OfferOf], and also fills v with the view of the offer. The offer shares memory with v, so v must
 // not be refilled.
+//
+// If v has a selection, the offer and the claim cover only those lines, and c must have shown each of them. The other lines
+// must also be as shown, because a context has one checksum for all.
 func (v *View) ReadOffer(id ID, s *State, c *Context, trusted bool, limits Limits) (Offer, Claim, error) {
-	if c.shown == (&View{state: s}).shown() {
+	if v.Selection == nil && c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
 	}
 	seen := restrictTo(s, c.vector(s))
-	v.Read(id, seen, limits)
+	v.readAll(id, seen, limits)
 	if !c.shows(v, s) {
 		return Offer{}, Claim{}, errNotAsShown
+	}
+	if v.Selection != nil {
+		v.Read(id, seen, limits)
+		if len(v.Lines) == 0 || len(v.Lines) < len(lineSet(v.Selection)) {
+			return Offer{}, Claim{}, errSelectionNotShown
+		}
 	}
 	if !trusted && exceedsOwnPrice(v, s) {
 		return Offer{}, Claim{}, errNotAsShown
 	}
-	return v.offer(), claimOf(seen), nil
+	claim := claimOf(v.state)
+	claim.Lines = v.Selection
+	return v.offer(), claim, nil
 }
 
-// Covers reports whether v, the view of an offer made from s, has all of the units and discount codes of s.
+// Covers reports whether v, the view of an offer made from s, has all of the units and discount codes of s. Lines
+// outside v.Selection do not count.
 func (v *View) Covers(s *State) bool {
+	s = selectLines(s, v.Selection)
 	differs := func(l LineView) bool { return l.Quantity != quantityOf(s, l.line.Key) }
 	return len(v.Lines) == countLines(s) && !slices.ContainsFunc(v.Lines, differs) && slices.Equal(v.Codes, codesOf(nil, s))
 }

@@ -33,6 +33,10 @@ type View struct {
 	Partial bool
 	Removed []LineID
 
+	// Selection is set by the caller. If it is not nil, [View.Read] and [View.ReadOffer] treat the cart as if it had no
+	// other lines.
+	Selection []LineID
+
 	state    *State
 	overflow bool   // Subtotal omits a line because of overflow
 	crowded  bool   // a line has too many metadata entries
@@ -50,12 +54,19 @@ type LineView struct {
 	HasPrice    bool
 	HasSubtotal bool // false if there is no price or the subtotal overflows int64
 
+	BackEndPrice bool // a back end set the price, so neither the catalog nor a quote replaces it
+
 	options string
 	line    *crdt.Line
 }
 
 // Read fills v with the view of cart id in state s. Exceeded limits are reported in v.Warnings.
 func (v *View) Read(id ID, s *State, limits Limits) {
+	v.readAll(id, selectLines(s, v.Selection), limits)
+}
+
+// readAll is like Read, but ignores v.Selection.
+func (v *View) readAll(id ID, s *State, limits Limits) {
 	v.begin(id, s)
 	for l := range s.Ordered() {
 		if q := s.Quantity(l); q > 0 {
@@ -74,6 +85,7 @@ func lineViewOf(l *crdt.Line, quantity int64) LineView {
 	if price, ok := priceOf(l.Registers); ok {
 		line.UnitPrice, line.HasPrice = price, true
 		line.Subtotal, line.HasSubtotal = multiply(quantity, price)
+		line.BackEndPrice = pricedByBackEnd(l.Registers)
 	}
 	return line
 }
@@ -123,11 +135,11 @@ func (v *View) end(limits Limits) {
 	}
 }
 
-// Reset clears v and releases its references to the cart, but keeps its buffers for reuse.
+// Reset clears v and releases its references to the cart, but keeps its selection, and its buffers for reuse.
 func (v *View) Reset() {
 	clear(v.Lines)
 	clear(v.Codes)
-	*v = View{Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], Removed: v.Removed[:0]}
+	*v = View{Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], Removed: v.Removed[:0], Selection: v.Selection}
 }
 
 // multiply returns a*b for non-negative factors, and whether the product fits into an int64.
@@ -149,7 +161,7 @@ func (v *View) Priced() bool {
 	return !v.overflow && !slices.ContainsFunc(v.Lines, func(l LineView) bool { return !l.HasPrice })
 }
 
-// State returns the state from which v was filled.
+// State returns the state from which v was filled, without the lines outside v.Selection.
 func (v *View) State() *State { return v.state }
 
 // Version returns the [Version] of the view's state.

@@ -81,7 +81,7 @@ func (q *Quotes) call(ctx context.Context, p, decodeAs quote.Purpose, v *rules.V
 	var response quote.Response
 	request := fmt.Appendf(nil, `{"type":"cart.quote","purpose":%q,"cart":%s}`, p, q.cartJSON(v))
 	err := q.endpoint.call(ctx, request, func(body []byte) (failure *Error) {
-		response, failure = decodeQuote(body, decodeAs, v)
+		response, failure = decodeQuote(body, decodeAs, v, q.endpoint.warn)
 		return failure
 	}, attribute.String("cartd.purpose", string(p)))
 	return response, err

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -12,27 +13,38 @@ import (
 
 // decodeQuote decodes the quote endpoint's response for the cart v. Any fault makes the whole response invalid, because
 // leaving a part out would change the total. Holds are ignored unless p is [quote.Checkout].
-func decodeQuote(body []byte, p quote.Purpose, v *rules.View) (quote.Response, *Error) {
+//
+// Earlier releases ignored prices and an adjustment's metadata, so a shop may use those names for data of its own. Such
+// data is still ignored, and reported to warn.
+func decodeQuote(body []byte, p quote.Purpose, v *rules.View, warn func(*Error)) (quote.Response, *Error) {
 	var top struct {
 		Adjustments     json.RawMessage `json:"adjustments"`
 		ShippingOptions json.RawMessage `json:"shipping_options"`
 		Messages        json.RawMessage `json:"messages"`
 		PrivateMetadata json.RawMessage `json:"private_metadata"`
 		Holds           json.RawMessage `json:"holds"`
+		Prices          json.RawMessage `json:"prices"`
 		Currency        *string         `json:"currency"`
 	}
 	if err := decodeBody(body, &top); err != nil {
 		return quote.Response{}, err
 	}
+	if isForeignPrices(top.Prices) {
+		warn(invalidf("/prices must be an array of objects with line_item_id and unit_price"))
+		top.Prices = nil
+	}
 	// An error object with status 200 must not pass for a quote without shipping and tax.
-	noLists := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.Holds == nil
+	noLists := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.Holds == nil && top.Prices == nil
 	noKnownFields := noLists && top.PrivateMetadata == nil
 	if noKnownFields && hasFields(body) {
 		return quote.Response{}, invalidf("the response has only unknown fields; it needs adjustments, even if that array is empty")
 	}
 	var r quote.Response
-	var errs [5]*Error
-	r.Adjustments, errs[0] = decodeList("/adjustments", top.Adjustments, quote.MaxAdjustments, v.Currency, adjustmentJSON.convert)
+	var errs [6]*Error
+	convertAdjustment := func(j adjustmentJSON, pointer, currency string) (quote.Adjustment, *Error) {
+		return j.convert(pointer, currency, warn)
+	}
+	r.Adjustments, errs[0] = decodeList("/adjustments", top.Adjustments, quote.MaxAdjustments, v.Currency, convertAdjustment)
 	r.ShippingOptions, errs[1] = decodeList("/shipping_options", top.ShippingOptions,
 		quote.MaxShippingOptions, v.Currency, shippingOptionJSON.convert)
 	r.Messages, errs[2] = decodeList("/messages", top.Messages, quote.MaxMessages, v.Currency, messageJSON.convert)
@@ -40,6 +52,7 @@ func decodeQuote(body []byte, p quote.Purpose, v *rules.View) (quote.Response, *
 	if p == quote.Checkout {
 		r.Holds, errs[4] = decodeList("/holds", top.Holds, len(v.Lines)+hold.MaxExtra, v.Currency, holdJSON.convert)
 	}
+	r.Prices, errs[5] = decodePrices(top.Prices, v)
 	if err := cmp.Or(checkCurrency("", top.Currency, v.Currency), cmp.Or(errs[:]...)); err != nil {
 		return quote.Response{}, err
 	}
@@ -77,20 +90,82 @@ func decodeList[J, T any](
 }
 
 type adjustmentJSON struct {
-	Type         string  `json:"type"`
-	Label        string  `json:"label"`
-	Amount       *int64  `json:"amount"`
-	Currency     *string `json:"currency"`
-	Included     bool    `json:"included"`
-	DiscountCode string  `json:"discount_code"`
-	Line         string  `json:"line_item_id"`
+	Type         string          `json:"type"`
+	Label        string          `json:"label"`
+	Amount       *int64          `json:"amount"`
+	Currency     *string         `json:"currency"`
+	Included     bool            `json:"included"`
+	DiscountCode string          `json:"discount_code"`
+	Line         string          `json:"line_item_id"`
+	Metadata     json.RawMessage `json:"metadata"`
 }
 
-func (j adjustmentJSON) convert(pointer, currency string) (quote.Adjustment, *Error) {
+func (j adjustmentJSON) convert(pointer, currency string, warn func(*Error)) (quote.Adjustment, *Error) {
 	amount, amountErr := requiredAmount(pointer, j.Amount, j.Currency, currency)
 	line, lineErr := optionalLine(pointer, j.Line)
 	a := quote.Adjustment{Type: j.Type, Label: j.Label, Amount: amount, Included: j.Included, DiscountCode: j.DiscountCode, Line: line}
+	metadata, fault := decodeMetadata(pointer+"/metadata", j.Metadata)
+	if fault != nil {
+		warn(fault)
+	}
+	a.Metadata = metadata
 	return a, cmp.Or(amountErr, lineErr)
+}
+
+// decodeMetadata decodes the metadata of an adjustment. It returns nil if there are no entries.
+func decodeMetadata(pointer string, object json.RawMessage) (*[]rules.Pair, *Error) {
+	pairs, fault := decodePairs(pointer, object)
+	if len(pairs) == 0 {
+		return nil, fault
+	}
+	if err := rules.CheckMetadata(pointer, pairs); err != nil {
+		return nil, invalidf("%s: %s", pointer, detailOf(err))
+	}
+	return &pairs, nil
+}
+
+type priceJSON struct {
+	Line      string  `json:"line_item_id"`
+	UnitPrice *int64  `json:"unit_price"`
+	Currency  *string `json:"currency"`
+}
+
+type linePrice struct {
+	line   rules.LineID
+	amount int64
+}
+
+func (j priceJSON) convert(pointer, currency string) (linePrice, *Error) {
+	switch {
+	case j.Line == "":
+		return linePrice{}, invalidf("%s/line_item_id is missing", pointer)
+	case j.UnitPrice == nil:
+		return linePrice{}, invalidf("%s/unit_price is missing", pointer)
+	}
+	line, err := optionalLine(pointer, j.Line)
+	return linePrice{line, *j.UnitPrice}, cmp.Or(err, checkCurrency(pointer, j.Currency, currency))
+}
+
+// isForeignPrices reports whether the value of prices has content, but neither of the fields of a price.
+func isForeignPrices(value json.RawMessage) bool {
+	empty := isNull(value) || len(bytes.Trim(value, "[] \t\r\n")) == 0
+	return !empty && !bytes.Contains(value, []byte(`"line_item_id"`)) && !bytes.Contains(value, []byte(`"unit_price"`))
+}
+
+// decodePrices decodes the unit prices for the lines of v. It returns nil if there are none.
+func decodePrices(array json.RawMessage, v *rules.View) (map[rules.LineID]int64, *Error) {
+	list, err := decodeList("/prices", array, len(v.Lines), v.Currency, priceJSON.convert)
+	if len(list) == 0 {
+		return nil, err
+	}
+	prices := make(map[rules.LineID]int64, len(list))
+	for i, p := range list {
+		if _, repeated := prices[p.line]; repeated {
+			return nil, invalidf("/prices/%d/line_item_id names a line that already has a price", i)
+		}
+		prices[p.line] = p.amount
+	}
+	return prices, nil
 }
 
 type shippingOptionJSON struct {

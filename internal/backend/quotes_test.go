@@ -19,7 +19,8 @@ import (
 )
 
 const fullQuote = `{"adjustments":[{"type":"discount","label":"<b>Sale</b>","amount":-280,"discount_code":"SPRING","line_item_id":"LINE"},
-	{"type":"tax","label":"VAT","amount":481,"included":true,"rate":0.19}],
+	{"type":"tax","label":"VAT","amount":481,"included":true,"rate":0.19,"metadata":{"rate":"19","code":"S"}}],
+	"prices":[{"line_item_id":"LINE","unit_price":1200}],
 	"shipping_options":[{"id":"express","label":"Express","amount":1200}],
 	"messages":[{"code":"late","severity":"info","detail":"Ships in May.","discount_code":"WINTER","line_item_id":"LINE"}],
 	"private_metadata":{"b":"2","a":"1"}}`
@@ -39,10 +40,11 @@ func TestQuote(t *testing.T) {
 		want := quote.Response{
 			Adjustments: []quote.Adjustment{
 				{Type: quote.Discount, Label: "<b>Sale</b>", Amount: -280, DiscountCode: "SPRING", Line: line},
-				{Type: quote.Tax, Label: "VAT", Amount: 481, Included: true},
+				{Type: quote.Tax, Label: "VAT", Amount: 481, Included: true, Metadata: &[]rules.Pair{{Name: "code", Value: "S"}, {Name: "rate", Value: "19"}}},
 			},
 			ShippingOptions: []quote.ShippingOption{{ID: "express", Label: "Express", Amount: 1200}},
 			Messages:        []quote.Message{{Code: "late", Severity: quote.Info, Detail: "Ships in May.", DiscountCode: "WINTER", Line: line}},
+			Prices:          map[rules.LineID]int64{line: 1200},
 			PrivateMetadata: []rules.Pair{{Name: "a", Value: "1"}, {Name: "b", Value: "2"}},
 		}
 		if err != nil || !reflect.DeepEqual(got, want) {
@@ -96,17 +98,61 @@ var quoteFaults = map[string]string{
 	`{"messages":[{}` + strings.Repeat(",{}", quote.MaxMessages) + `]}`: "has more than",
 }
 
+func ignoreWarning(*Error) {}
+
 func TestDecodeQuote(t *testing.T) {
 	v := mugCart(t)
 	for body, fault := range quoteFaults {
-		if _, err := decodeQuote([]byte(body), quote.Checkout, v); (err == nil) != (fault == "") || !strings.Contains(fmt.Sprint(err), fault) {
+		if _, err := decodeQuote([]byte(body), quote.Checkout, v, ignoreWarning); (err == nil) != (fault == "") || !strings.Contains(fmt.Sprint(err), fault) {
 			t.Errorf("%.100s: got %v, want %q", body, err, fault)
 		}
 	}
 }
 
+func TestDecodePrices(t *testing.T) {
+	v := mugCart(t)
+	v.Lines = append(v.Lines, rules.LineView{ID: rules.LineID{1}, Quantity: 1_000_000})
+	ids := strings.NewReplacer("MUG", `"line_item_id":"`+v.Lines[0].ID.String()+`"`, "BULK", `"line_item_id":"`+v.Lines[1].ID.String()+`"`)
+	for prices, fault := range map[string]string{
+		`[ ]`: "",
+		`[{MUG,"unit_price":0},{BULK,"unit_price":5}]`: "",
+		`[{MUG,"unit_price":1},{MUG,"unit_price":1}]`:  "already has a price",
+		`[{MUG,"unit_price":-1}]`:                      "must be between 0 and",
+		`[{MUG,"unit_price":100000000001}]`:            "must be between 0 and",
+		`[{BULK,"unit_price":100000000000}]`:           "subtotal too large",
+		`[{MUG,"unit_price":1.5}]`:                     "64-bit integer",
+		`[{MUG,"unit_price":1,"currency":"USD"}]`:      "/prices/0/currency",
+		`[{MUG}]`:                    "/prices/0/unit_price is missing",
+		`[{"unit_price":1}]`:         "/prices/0/line_item_id is missing",
+		`{"1":{MUG,"unit_price":1}}`: "must be an array",
+
+		`[{"line_item_id":"BAAAAAAAAAAAAAAAAAAAAA","unit_price":1}]`: "not in the cart",
+	} {
+		_, err := decodeQuote([]byte(`{"prices":`+ids.Replace(prices)+`}`), quote.Display, v, func(e *Error) { t.Error(e) })
+		if (err == nil) != (fault == "") || !strings.Contains(fmt.Sprint(err), fault) {
+			t.Errorf("%s: got %v, want %q", prices, err, fault)
+		}
+	}
+}
+
+// Release 0.3.0 accepted these responses.
+func TestShopsOwnFieldsAreStillIgnored(t *testing.T) {
+	for _, body := range []string{
+		fee(`"amount":1,"metadata":{"rate":0.19}`),
+		fee(`"amount":1,"metadata":{"trace":"` + strings.Repeat("x", rules.MaxMetadataValue+1) + `"}`),
+		`{"prices":{"net":100},` + fee(`"amount":1`)[1:],
+	} {
+		var warning *Error
+		got, err := decodeQuote([]byte(body), quote.Checkout, mugCart(t), func(e *Error) { warning = e })
+		want := quote.Response{Adjustments: []quote.Adjustment{{Type: quote.Fee, Label: "Fee", Amount: 1}}}
+		if err != nil || warning == nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%.100s: got %+v, error %v and warning %v", body, got, err, warning)
+		}
+	}
+}
+
 func TestDisplayQuoteIgnoresHolds(t *testing.T) {
-	if r, err := decodeQuote([]byte(`{"holds":[{"limit":-1}]}`), quote.Display, mugCart(t)); err != nil || r.Holds != nil {
+	if r, err := decodeQuote([]byte(`{"holds":[{"limit":-1}]}`), quote.Display, mugCart(t), ignoreWarning); err != nil || r.Holds != nil {
 		t.Errorf("got %v, %v", r.Holds, err)
 	}
 }
@@ -118,7 +164,7 @@ func FuzzDecodeQuote(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		r, err := decodeQuote(body, quote.Checkout, v)
+		r, err := decodeQuote(body, quote.Checkout, v, ignoreWarning)
 		wantPrintable(t, err)
 		discounted := slices.ContainsFunc(r.Adjustments, func(a quote.Adjustment) bool { return a.Type == quote.Discount })
 		if total, ok := quote.Total(v.Subtotal, r.Adjustments); !ok || total < 0 && !discounted || r.Check(v) != nil {

@@ -156,21 +156,33 @@ func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.
 	if err != nil {
 		return "", err
 	}
-	quotes := backend.NewQuotes(o, api.CartJSON)
+	quotes := backend.NewQuotes(o, api.QuoteRequestCartJSON)
 	defer quotes.Close()
 	response, err := quotes.Sample(ctx, v)
 	if err != nil {
 		return "", err
 	}
-	total, _ := quote.Total(v.Subtotal, response.Adjustments) // the response was checked for overflow
-	if total < 0 {
-		return "", fmt.Errorf("the discounts make the total negative: %s for a subtotal of %s", s.money(total), s.money(v.Subtotal))
+	subtotal, repriced := response.Prices[v.Lines[0].ID] // the cart has one unit
+	if !repriced {
+		subtotal = v.Subtotal
 	}
-	lines := []string{fmt.Sprintf("a subtotal of %s makes a total of %s", s.money(v.Subtotal), s.money(total))}
+	total, _ := quote.Total(subtotal, response.Adjustments) // the response was checked for overflow
+	if total < 0 {
+		return "", fmt.Errorf("the discounts make the total negative: %s for a subtotal of %s", s.money(total), s.money(subtotal))
+	}
+	lines := []string{fmt.Sprintf("a subtotal of %s makes a total of %s", s.money(subtotal), s.money(total))}
+	if repriced {
+		lines = append(lines, fmt.Sprintf("unit price: %s instead of %s", s.money(subtotal), s.money(v.Subtotal)))
+	}
 	for _, a := range response.Adjustments {
 		line := fmt.Sprintf("%s %q: %s", a.Type, a.Label, s.money(a.Amount))
 		if a.Included {
 			line += ", included"
+		}
+		if a.Metadata != nil {
+			for _, p := range *a.Metadata {
+				line += fmt.Sprintf(", %s=%q", p.Name, p.Value)
+			}
 		}
 		lines = append(lines, line)
 	}
@@ -183,12 +195,15 @@ func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.
 	for _, h := range response.Holds {
 		lines = append(lines, "hold: "+describeHold(h.Key, h.Quantity, h.Limit))
 	}
+	if warning := quotes.Stats().LastWarning; warning != nil {
+		lines = append(lines, "ignored: "+warning.Error())
+	}
 	return strings.Join(lines, "\n  "), nil
 }
 
 // cart returns a guest's cart with one unit of the sample product. It exists only in memory.
 func (s *shopCheck) cart(ctx context.Context, l rules.Listing) (*rules.View, error) {
-	editor := rules.Editor{Replica: 1, Limits: rules.DefaultLimits, Trusted: true, Clock: time.Now, Now: rules.Moment{Time: time.Now()}}
+	editor := rules.Editor{Replica: 1, Limits: rules.DefaultLimits, Clock: time.Now, Now: rules.Moment{Time: time.Now()}}
 	details := rules.Details{UnitPrice: &rules.Money{Amount: l.UnitPrice, Currency: s.currency}, Title: l.Title, ImageURL: l.ImageURL}
 	steps := []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: s.sku}, Quantity: 1, Details: details}}}
 	if err := editor.Limits.CheckNewCart(s.currency, steps); err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"cartd/cart/rules"
 	"cartd/internal/sampleshop"
 	"cartd/internal/testutil/filetest"
 )
@@ -66,6 +67,21 @@ func TestCheckExplainsResponses(t *testing.T) {
 	if calls.Load() != 10 {
 		t.Errorf("got %d requests, want one for each endpoint in each of five checks", calls.Load())
 	}
+}
+
+func TestCheckShowsPricesAndMetadata(t *testing.T) {
+	line, _ := rules.LineOf("SAMPLE")
+	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if request, _ := io.ReadAll(r.Body); strings.Contains(string(request), "back_end_price") {
+			t.Error("the sample has a back-end price, which an endpoint would not replace")
+		}
+		_, _ = io.WriteString(w, `{"prices":[{"line_item_id":"`+line.String()+`","unit_price":800}],"adjustments":[
+			{"type":"tax","label":"VAT","amount":152,"metadata":{"rate":"19"}},
+			{"type":"fee","label":"Deposit","amount":25,"metadata":{"rate":0}}]}`)
+	}))
+	defer shop.Close()
+	checkShop(t, "whsec_"+keygen(t), "--quote-url "+shop.URL, 0, "a subtotal of 8.00 EUR makes a total of 9.77 EUR",
+		"unit price: 8.00 EUR instead of 10.00 EUR", `1.52 EUR, rate="19"`, "ignored: /adjustments/1/metadata")
 }
 
 func TestSampleShopYieldsToOwnPrices(t *testing.T) {

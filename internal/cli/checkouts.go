@@ -281,7 +281,7 @@ func addressLine(a *api.Address) string {
 		return ""
 	}
 	var parts []string
-	for _, part := range []*string{a.Name, a.Company, a.Line1, a.Line2, a.PostalCode, a.City, a.Region, &a.Country, a.Phone} {
+	for _, part := range []*string{a.Name, a.Company, a.Line1, a.Line2, a.PostalCode, a.City, a.Region, &a.Country, a.Phone, a.TaxID} {
 		if part != nil {
 			parts = append(parts, *part)
 		}

@@ -2,6 +2,6 @@
 // or ignore waits until every node supports its version. The constants for earlier versions are in cartd/cart/rules.
 package wire
 
-// Orders is the first version whose nodes support quote ids, held prices, holds, the references of earlier payment
-// attempts, and erasures that wait for a payment.
+// Orders is the first version whose nodes support quote ids, held prices, holds, selections, quoted prices, invoice
+// data, the references of earlier payment attempts, and erasures that wait for a payment.
 const Orders = 5

@@ -194,7 +194,7 @@ export interface paths {
                  * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
                  *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
                  *     they return 422.
-                 * @example SPRING
+                 * @example WELCOME10
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -340,8 +340,11 @@ export interface paths {
         /**
          * Quote a cart
          * @description Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
-         *     total. Call it when you show the cart page, and after each change there. The request has no body, and is always
-         *     safe to repeat.
+         *     total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
+         *
+         *     To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
+         *     ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
+         *     that does not name `line_item_ids` is ignored.
          *
          *     If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
          *     no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed
@@ -449,6 +452,9 @@ export interface paths {
          *     the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
          *     `pricing-unavailable`.
          *
+         *     With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
+         *     response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+         *
          *     Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, no
          *     line is checked against the catalog.
          *
@@ -456,7 +462,8 @@ export interface paths {
          *     `hold_unavailable`. Pending payments of the same cart do not count.
          *
          *     For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-         *     a different `Cart-Context`. Use a new key each time the shopper confirms.
+         *     a different `Cart-Context`. With different `line_item_ids`, it returns 422 `idempotency-key-reused`. Use a new key
+         *     each time the shopper confirms.
          */
         post: operations["OpenCheckout"];
         delete?: never;
@@ -1023,6 +1030,11 @@ export interface components {
             country: string;
             /** @example +49 30 123456 */
             phone?: string | null;
+            /**
+             * @description A VAT or other tax number. Its format is not checked.
+             * @example DE123456789
+             */
+            tax_id?: string | null;
         } | null;
         /**
          * @description Key-value pairs that distinguish the variants of a SKU.
@@ -1069,10 +1081,10 @@ export interface components {
              *     every cart.
              */
             id: string;
-            /** @example TEE-RED */
+            /** @example SAMPLE-TEE */
             sku: string;
             options: components["schemas"]["LineItemOptions"];
-            /** @example Red tee */
+            /** @example Cotton tee */
             title: string | null;
             image_url: string | null;
             /**
@@ -1084,6 +1096,8 @@ export interface components {
             unit_price: components["schemas"]["LineMoney"];
             /** @description Present in a cart if a back end priced the line and lets the shopper change its quantity. */
             adjustable?: boolean;
+            /** @description Present in a request to the quote endpoint if a back end priced the line, so that `prices` cannot change it. */
+            back_end_price?: boolean;
             subtotal: components["schemas"]["LineMoney"];
             metadata: components["schemas"]["Metadata"];
             /** @description The line's index among all lines of the cart. Only present in minimal responses. */
@@ -1161,22 +1175,42 @@ export interface components {
              */
             expires_at: string;
         };
+        /** @description The parameters of a quote. `null` is the same as omitting a field. */
+        QuoteCreate: {
+            /** @description The lines to quote, in any order. The default is the whole cart. */
+            line_item_ids?: string[] | null;
+        };
         /** @description A cart with current prices, and its quote. */
         QuotedCart: components["schemas"]["Cart"] & {
             quote: components["schemas"]["Quote"];
         };
-        /** @description What a cart would cost now, and what the shopper should know before checking out. */
+        /**
+         * @description What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
+         *     lines at the quoted prices. Only nodes of an earlier release omit it.
+         */
         Quote: {
             /**
-             * @description An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
-             *     `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+             * @description An opaque value that covers the total, the selection, `prices`, the email, both addresses and the shipping
+             *     option. Send it as `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes
+             *     are upgraded.
              */
             id?: string;
+            /** @description The lines that the quote covers. Present only if the request had `line_item_ids`. */
+            line_item_ids?: string[];
+            /** @description The unit prices from the shop's quote endpoint, which replace the cart's. Absent if there are none. */
+            prices?: components["schemas"]["QuotedPrice"][];
+            subtotal?: components["schemas"]["Money"];
             adjustments: components["schemas"]["Adjustment"][];
             /** @description The choices for the cart's `shipping_option`. */
             shipping_options: components["schemas"]["ShippingOption"][];
             total: components["schemas"]["Total"];
             messages: components["schemas"]["Message"][];
+        };
+        /** @description The price at which a checkout would sell a line. */
+        QuotedPrice: {
+            line_item_id: string;
+            unit_price: components["schemas"]["Money"];
+            subtotal: components["schemas"]["Money"];
         };
         /**
          * @description The kind of an adjustment.
@@ -1201,6 +1235,10 @@ export interface components {
             discount_code?: string;
             /** @description The line to which the adjustment applies. */
             line_item_id?: string;
+            /** @description Key-value pairs such as a tax rate and code, with the limits of a cart's `metadata`. Shoppers see them. */
+            metadata?: {
+                [key: string]: string;
+            };
         };
         /** @description A way to ship the cart. */
         ShippingOption: {
@@ -1297,7 +1335,7 @@ export interface components {
         /** @description The effect of a merge on one line's quantity. */
         MergedLineItem: {
             id: string;
-            /** @example TEE-RED */
+            /** @example SAMPLE-TEE */
             sku: string;
             /**
              * Format: int64
@@ -1333,7 +1371,7 @@ export interface components {
         /** @description A line's quantity and the entries that produce it. */
         ExplainedLineItem: {
             id: string;
-            /** @example TEE-RED */
+            /** @example SAMPLE-TEE */
             sku: string;
             /**
              * Format: int64
@@ -1409,6 +1447,8 @@ export interface components {
             /** @description The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased. */
             customer_id: string | null;
             state: components["schemas"]["CheckoutState"];
+            /** @description The IDs of `line_items`. Present only if the checkout was opened with `line_item_ids`. */
+            line_item_ids?: string[];
             line_items: components["schemas"]["LineItem"][];
             discount_codes: string[];
             note: string | null;
@@ -1453,9 +1493,11 @@ export interface components {
         };
         /** @description The parameters for opening a checkout. `null` is the same as omitting a field. */
         CheckoutCreate: {
+            /** @description The lines to buy, in any order. The default is the whole cart. Send the same lines as for the quote. */
+            line_item_ids?: string[] | null;
             /**
-             * @description The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
-             *     shipping option has changed since.
+             * @description The `id` of the quote that the shopper saw. The response is a 409 if the total, a price, the selection, the
+             *     email, an address or the shipping option has changed since.
              */
             quote_id?: string | null;
             expected_total?: components["schemas"]["Total"];
@@ -1639,7 +1681,7 @@ export interface components {
         LineItemAdd: {
             /**
              * @description The product's SKU, 1 to 128 bytes.
-             * @example TEE-RED
+             * @example SAMPLE-TEE
              */
             sku: string;
             /**
@@ -1925,7 +1967,7 @@ export interface components {
              */
             sales_limit?: number | null;
         };
-        /** @description A request to the shop's quote endpoint. */
+        /** @description A request to the shop's quote endpoint. If the shopper has selected lines, `cart` and its sums have only those. */
         QuoteRequest: {
             /** @enum {string} */
             type: "cart.quote";
@@ -1950,6 +1992,17 @@ export interface components {
             };
             /** @description What the sale uses up: at most one hold for each line, and 100 more. Ignored if the purpose is `display`. */
             holds?: components["schemas"]["HoldInput"][];
+            /**
+             * @description Unit prices that replace the catalog's, at most one for each line of the request. The price of a line that has
+             *     `back_end_price` or is not for sale is ignored.
+             */
+            prices?: components["schemas"]["ShopPrice"][];
+        };
+        /** @description The unit price of a line for this customer, country or quantity. */
+        ShopPrice: {
+            line_item_id: string;
+            /** Format: int64 */
+            unit_price: number;
         };
         /** @description An `Adjustment` in a response of the shop. */
         ShopAdjustment: {
@@ -1965,6 +2018,10 @@ export interface components {
             included?: boolean;
             discount_code?: string;
             line_item_id?: string;
+            /** @description Key-value pairs such as a tax rate and code. Ignored with a warning if they break the limits of `metadata`. */
+            metadata?: {
+                [key: string]: string;
+            };
         };
         /** @description A `ShippingOption` in a response of the shop. To charge for the chosen option, also return an adjustment. */
         ShopShippingOption: {
@@ -2273,6 +2330,8 @@ export interface components {
          *       was outdated, the quote has an error, or it does not match `quote_id` or `expected_total`. `cart` is the
          *       current cart with updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and
          *       `not_for_sale` lists withdrawn lines.
+         *     - `checkout-conflict` when quoting or opening with `line_item_ids`: one of the lines is not in the cart. `quote`
+         *       covers the selected lines that remain, and is absent if none does.
          *     - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
          *     - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
          *       cancel that payment at the provider and fail the attempt.
@@ -2626,7 +2685,7 @@ export interface components {
          * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
          *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
          *     they return 422.
-         * @example SPRING
+         * @example WELCOME10
          */
         DiscountCode: string;
         /**
@@ -3306,7 +3365,7 @@ export interface operations {
             content: {
                 /**
                  * @example {
-                 *       "sku": "TEE-RED",
+                 *       "sku": "SAMPLE-TEE",
                  *       "options": {
                  *         "size": "M"
                  *       },
@@ -3743,7 +3802,7 @@ export interface operations {
                  * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
                  *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
                  *     they return 422.
-                 * @example SPRING
+                 * @example WELCOME10
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -3849,7 +3908,7 @@ export interface operations {
                  * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
                  *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
                  *     they return 422.
-                 * @example SPRING
+                 * @example WELCOME10
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -3961,12 +4020,12 @@ export interface operations {
                  *       "operations": [
                  *         {
                  *           "type": "add",
-                 *           "sku": "MUG",
+                 *           "sku": "SAMPLE-MUG",
                  *           "quantity": 2
                  *         },
                  *         {
                  *           "type": "decrement",
-                 *           "sku": "MUG"
+                 *           "sku": "SAMPLE-MUG"
                  *         }
                  *       ]
                  *     }
@@ -4155,7 +4214,12 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody?: {
+            content: {
+                /** @example {} */
+                "application/json": components["schemas"]["QuoteCreate"];
+            };
+        };
         responses: {
             /** @description The cart and its quote. */
             200: {
@@ -4175,7 +4239,11 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
+            409: components["responses"]["CheckoutConflict"];
             410: components["responses"]["Gone"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
@@ -4342,7 +4410,7 @@ export interface operations {
                 /**
                  * @example {
                  *       "expected_total": {
-                 *         "amount": 3010,
+                 *         "amount": 5490,
                  *         "currency": "EUR"
                  *       }
                  *     }

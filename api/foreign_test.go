@@ -151,7 +151,7 @@ func FuzzNamesOpeningField(f *testing.F) {
 			named = named || slices.Contains(openingFields, name)
 			p.skip()
 		})
-		if !namesOpeningField(body, mediaType) && named {
+		if !openingFinder.inBody(body, mediaType) && named {
 			t.Errorf("%q counts as foreign", body)
 		}
 	})

@@ -17,21 +17,49 @@ import (
 	"unicode/utf8"
 )
 
-// Release 0.2.0 ignored the body of a request that opens a checkout, so storefronts may pass on a form or JSON of their
-// own. Such a foreign body is still ignored. A body that names one of openingFields is not foreign, even if it is
-// malformed: ignoring it would open a checkout without the conditions that the client meant to set.
+// Earlier releases ignored the body of a request that opens a checkout or asks for a quote, so storefronts may pass on a
+// form or JSON of their own. Such a foreign body is still ignored. A body that names one of the route's fields is not
+// foreign, even if it is malformed: ignoring it would drop the conditions or the selection that the client meant to set.
 
-// maxForeignBody is the maximum size of a foreign body, in bytes. It is never held in memory as a whole.
+// maxForeignBody is the maximum size of an opening's foreign body, in bytes. It is never held in memory as a whole.
 const maxForeignBody = 8 << 20
 
-// hasForeignBody reports whether r opens a checkout with a body that names none of openingFields.
+// fieldFinder looks for the fields of a route in a body of any syntax.
+type fieldFinder struct {
+	names []string
+	words []string       // identify the fields in text of an unknown syntax
+	word  *regexp.Regexp // matches one of words, unless it is a part of a longer word
+}
+
+var (
+	openingFinder = newFieldFinder(openingFields)
+	quoteFinder   = newFieldFinder(quoteFields)
+)
+
+func newFieldFinder(names []string) *fieldFinder {
+	words := slices.Clone(names)
+	if i := slices.Index(words, "holds"); i >= 0 {
+		words[i] = `"holds"` // prose may contain the bare word
+	}
+	word := regexp.MustCompile(`(?:^|[^\w-])(?:` + strings.Join(words, "|") + `)(?:$|[^\w-])`)
+	return &fieldFinder{names: names, words: words, word: word}
+}
+
+// hasForeignBody reports whether r is an opening or a quote whose body names none of the route's fields. A body that cannot
+// be read in full is foreign only to a quote, whose response shows the lines that it covers.
 func hasForeignBody(r *http.Request) bool {
 	buffered, ok := r.Body.(*bufferedBody)
-	if r.Pattern != openRoute || !ok || buffered.Len() > maxBody {
-		return false
+	switch {
+	case r.Pattern == quoteRoute && !ok:
+		return true
+	case r.Pattern == quoteRoute:
+		body, _ := decompress(buffered.Bytes(), contentEncoding(r))
+		return !quoteFinder.inBody(body, r.Header.Get("Content-Type"))
+	case r.Pattern == openRoute && ok && buffered.Len() <= maxBody:
+		body, complete := decompress(buffered.Bytes(), contentEncoding(r))
+		return complete && !openingFinder.inBody(body, r.Header.Get("Content-Type"))
 	}
-	body, ok := decompress(buffered.Bytes(), contentEncoding(r))
-	return ok && !namesOpeningField(body, r.Header.Get("Content-Type"))
+	return false
 }
 
 // contentEncoding returns r's Content-Encoding in lowercase, or "" if the body is not encoded.
@@ -80,32 +108,28 @@ var (
 	formSyntax = regexp.MustCompile(`^[^\s"'{}<>=]+=[^\s"{}<>]*$`)
 	// unfinishedName matches text that ends within the name of a JSON field or of a part of a multipart form.
 	unfinishedName = regexp.MustCompile(`(?:[{,]\s*|name=)["']([a-z_]+)(?:\\(?:u[0-9a-fA-F]{0,3})?)?$`)
-	// openingWords identifies openingFields in text of an unknown syntax. Prose may contain "holds", so it needs its quotes.
-	openingWords = []string{"quote_id", "expected_total", "adjustments", "private_metadata", `"holds"`}
-	// openingWord matches one of openingWords, unless it is a part of a longer word.
-	openingWord = regexp.MustCompile(`(?:^|[^\w-])(?:` + strings.Join(openingWords, "|") + `)(?:$|[^\w-])`)
 )
 
-// namesOpeningField reports whether body names one of openingFields. In a well-formed JSON object or form, only the
+// inBody reports whether body names one of the fields. In a well-formed JSON object or form, only the
 // top-level names count. In any other body, a name counts wherever it occurs, and even if the body ends within it.
-func namesOpeningField(body []byte, mediaType string) bool {
+func (f *fieldFinder) inBody(body []byte, mediaType string) bool {
 	text := narrow(body)
 	var object map[string]json.RawMessage
 	if json.Unmarshal([]byte(text), &object) == nil {
-		return slices.ContainsFunc(openingFields, func(name string) bool {
+		return slices.ContainsFunc(f.names, func(name string) bool {
 			_, present := object[name]
 			return present
 		})
 	}
 	if names, ok := partNames(body, mediaType); ok {
-		return slices.ContainsFunc(names, isOpeningFormField)
+		return slices.ContainsFunc(names, f.inFormName)
 	}
 	if form := strings.TrimSpace(text); formSyntax.MatchString(form) {
-		return formNamesOpeningField(form)
+		return f.inForm(form)
 	}
 	text = unescapeASCII(text)
 	unfinished := unfinishedName.FindStringSubmatch(text)
-	return mentionsOpeningField(text) || unfinished != nil && beginsOpeningField(unfinished[1])
+	return f.inText(text) || unfinished != nil && f.hasPrefix(unfinished[1])
 }
 
 // narrow returns body without a byte order mark and zero bytes, which makes ASCII in UTF-16 or UTF-32 readable.
@@ -137,41 +161,41 @@ func partNames(body []byte, mediaType string) (names []string, ok bool) {
 	}
 }
 
-// formNamesOpeningField is namesOpeningField for a URL-encoded form.
-func formNamesOpeningField(form string) bool {
+// inForm is inBody for a URL-encoded form.
+func (f *fieldFinder) inForm(form string) bool {
 	pairs := strings.FieldsFunc(form, func(r rune) bool { return r == '&' || r == ';' })
 	for i, pair := range pairs {
 		name, _, hasValue := strings.Cut(pair, "=")
 		name = unescapeASCII(name)
 		unfinished := i == len(pairs)-1 && !hasValue
-		mayBecomeOne := unfinished && beginsOpeningField(name)
-		if isOpeningFormField(name) || mayBecomeOne {
+		mayBecomeOne := unfinished && f.hasPrefix(name)
+		if f.inFormName(name) || mayBecomeOne {
 			return true
 		}
 	}
 	return false
 }
 
-// isOpeningFormField reports whether a form's field is one of openingFields or a member of one, such as
+// inFormName reports whether a form's field is one of the fields or a member of one, such as
 // expected_total[amount].
-func isOpeningFormField(name string) bool {
+func (f *fieldFinder) inFormName(name string) bool {
 	if end := strings.IndexAny(name, "[."); end >= 0 {
 		name = name[:end]
 	}
-	return slices.Contains(openingFields, name) || mentionsOpeningField(name) // some libraries send a whole JSON document as the name
+	return slices.Contains(f.names, name) || f.inText(name) // some libraries send a whole JSON document as the name
 }
 
-func beginsOpeningField(prefix string) bool {
-	return slices.ContainsFunc(openingFields, func(name string) bool { return strings.HasPrefix(name, prefix) })
+func (f *fieldFinder) hasPrefix(prefix string) bool {
+	return slices.ContainsFunc(f.names, func(name string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// mentionsOpeningField reports whether one of openingFields occurs as a word in text of an unknown syntax.
-func mentionsOpeningField(text string) bool {
-	if !slices.ContainsFunc(openingWords, func(name string) bool { return strings.Contains(text, name) }) {
+// inText reports whether one of the fields occurs as a word in text of an unknown syntax.
+func (f *fieldFinder) inText(text string) bool {
+	if !slices.ContainsFunc(f.words, func(name string) bool { return strings.Contains(text, name) }) {
 		return false
 	}
 	binary := !utf8.ValidString(text) // formats such as CBOR do not separate words
-	return binary || openingWord.MatchString(text)
+	return binary || f.word.MatchString(text)
 }
 
 // unescapeASCII replaces the escapes of URLs and JSON for ASCII characters, such as %5F and \u005f.
@@ -203,7 +227,7 @@ func (a *bufferedBody) discardForeign(rest io.Reader) error {
 	const overlap = 512 // more than a field's name takes with every character escaped, in UTF-32
 	window := bytes.NewBuffer(bytes.Clone(a.Bytes()))
 	for size := a.Len(); size <= maxForeignBody; {
-		if mentionsOpeningField(unescapeASCII(narrow(window.Bytes()))) {
+		if openingFinder.inText(unescapeASCII(narrow(window.Bytes()))) {
 			return nil
 		}
 		window.Next(max(window.Len()-overlap, 0))
