@@ -34,7 +34,7 @@ func (n *Node) connectShop(o *cart.Options) {
 	}
 	if c.QuoteURL != "" {
 		flags = append(flags, status.QuoteURL)
-		p.shop = backend.NewQuotes(options(c.QuoteURL), api.CartJSON)
+		p.shop = backend.NewQuotes(options(c.QuoteURL), api.QuoteRequestCartJSON)
 	}
 	n.onStop(stopTimeout, p.close)
 	if c.Sample != nil {
