@@ -1,13 +1,15 @@
 // The shopper's side of a checkout. Only the shop's back end can complete one.
 import type { HeaderMap, Identity } from './identity.js';
+import { sameIds, selectionIgnored } from './lines.js';
 import { sendOpening, type Opening } from './opening.js';
 import { isEdit, lineKey } from './overlay.js';
 import type { Purchases } from './purchases.js';
 import { bodyOf, closed, contextOf, errorOf, noResponse } from './request.js';
+import type { QuoteOptions, Selection } from './selection.js';
 import type { Tab } from './tab.js';
 import type { CartKey, Checkout, CurrentCart, Money } from './types.js';
 
-export interface CheckoutOptions {
+export interface CheckoutOptions extends QuoteOptions {
   /** The total that the shopper saw. It defaults to the total of this cart's last quote, if there was one. */
   expected_total?: Money | null;
   /**
@@ -20,7 +22,7 @@ export interface CheckoutOptions {
 /** Checkout calls are never queued or retried. On failure they reject with an error that has a `problem` property. */
 export interface Checkouts {
   /**
-   * Waits for queued commands to be saved, then opens a checkout of exactly the lines in `current`. Opening the same
+   * Waits for queued commands to be saved, then opens a checkout of the selected lines of `current`. Opening the same
    * offer again returns the same checkout. After a `checkout-conflict`, `current` and `currentQuote` are up to date.
    */
   checkout(options?: CheckoutOptions): Promise<Checkout>;
@@ -44,7 +46,7 @@ function asShown(shown: CurrentCart, cart: CurrentCart) {
 /** Returns a string that changes with everything that a quote's id covers, except the total. */
 const deliveryOf = (cart: CurrentCart) => JSON.stringify([cart.email, cart.shipping_address, cart.billing_address, cart.shipping_option]);
 
-export function checkouts({ client, signal, quotes, saved }: Tab, request: Identity['request'], purchases?: Purchases): Checkouts {
+export function checkouts({ client, signal, saved }: Tab, quotes: Selection, request: Identity['request'], purchases?: Purchases): Checkouts {
   const call = async (method: string, path: string, key?: CartKey, headers?: HeaderMap, payload?: object): Promise<Checkout> => {
     if (signal.aborted) throw errorOf(closed);
     const response = await request(method, path, { ...headers, ...(key?.token && { 'Cart-Token': key.token }) }, payload).catch(() => {});
@@ -75,7 +77,7 @@ export function checkouts({ client, signal, quotes, saved }: Tab, request: Ident
 
   /** Returns what the shopper confirms by opening a checkout now. */
   const confirmed = (options?: CheckoutOptions): Opening => {
-    const last = quotes.last();
+    const last = quotes.last(options?.line_item_ids);
     const quote = last?.cart.id === client.key?.id ? last?.quote : undefined;
     const expected_total = (options?.expected_total ?? quote?.total) || undefined;
     if (options?.quote_id !== undefined) return { quote_id: options.quote_id || undefined, expected_total };
@@ -98,8 +100,11 @@ export function checkouts({ client, signal, quotes, saved }: Tab, request: Ident
       if (movedUnchanged && expected_total) quote_id = undefined;
 
       const path = `/carts/${encodeURIComponent(key.id)}/checkout`;
-      const checkout = await sendOpening({ quote_id, expected_total }, (body) =>
-        call('POST', path, key, { 'Cart-Context': context }, quote_id || expected_total ? body : undefined));
+      const line_item_ids = options?.line_item_ids ?? quotes.ids();
+      const hasBody = quote_id || expected_total || line_item_ids;
+      const checkout = await sendOpening({ quote_id, expected_total, line_item_ids }, (body) =>
+        call('POST', path, key, { 'Cart-Context': context }, hasBody ? body : undefined));
+      if (line_item_ids && !sameIds(line_item_ids, checkout.line_item_ids)) throw errorOf(selectionIgnored);
       // An older node ignores the body, and returns a checkout without a total.
       const unconfirmed = expected_total ? checkout.total?.amount !== expected_total.amount : quote_id && !checkout.total;
       if (unconfirmed) throw errorOf({ type: '/problems/total-unconfirmed', detail: 'The shop could not confirm the total. Try again.' });

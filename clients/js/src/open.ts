@@ -10,7 +10,7 @@ import type { Problem } from './types.js';
 export const openTimeout = 1000;
 
 /** Customizes `open` for `cartd-client/shop`. */
-export interface Extension extends Pick<TabOptions, 'fetch' | 'hasCart'> {
+export interface Extension extends Pick<TabOptions, 'fetch' | 'hasCart' | 'quoter'> {
   /** Called with the new tab before the page can see its cart. */
   prepare(tab: Tab, state: State): Promise<unknown>;
   /** Whether the page already has an up-to-date cart, so that there is no need to wait for a node. */
@@ -29,7 +29,7 @@ export async function open(options: Options & { name: string }, extension?: Exte
   const { key, currency, lazy } = options;
   let opened: (problem?: Problem) => void;
   const firstAttempt = new Promise<Problem | undefined>((resolve) => (opened = resolve));
-  const tab = createTab({ ...options, ...extension, onAttempt: (_, problem) => opened(problem) });
+  const tab = createTab({ ...options, ...extension, onAttempt: opened! });
 
   let timer;
   try {

@@ -5,6 +5,7 @@ import type { Money, Problem } from './types.js';
 export interface Opening {
   quote_id?: string;
   expected_total?: Money;
+  line_item_ids?: string[];
 }
 
 /** Reports whether a node may have rejected an opening only because it has a `quote_id`. */
@@ -13,7 +14,7 @@ const rejectsQuoteId = (problem?: Problem) =>
 
 /**
  * Calls `send` with `opening`. A quote's id can outlast the release that made it, as after a rollback. If a node does
- * not support it, `send` is called again with only the total. Without a total there is no second call, because nothing
+ * not support it, `send` is called again without it. Without a total there is no second call, because nothing
  * would be checked.
  */
 export async function sendOpening<T>(opening: Opening, send: (body: Opening) => Promise<T>): Promise<T> {
@@ -23,6 +24,6 @@ export async function sendOpening<T>(opening: Opening, send: (body: Opening) => 
   } catch (error) {
     const canFallBack = quote_id && expected_total;
     if (!canFallBack || !rejectsQuoteId((error as { problem?: Problem }).problem)) throw error;
-    return send({ expected_total });
+    return send({ ...opening, quote_id: undefined });
   }
 }

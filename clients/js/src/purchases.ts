@@ -1,9 +1,10 @@
-// Moves a guest to a new cart after a purchase. A sale leaves the email and addresses in the cart, and the next person
-// at this computer must not see them.
+// Moves a guest to a new cart after a purchase that emptied the old one. A sale leaves the email and addresses in the
+// cart, and the next person at this computer must not see them.
 //
 // The shop's back end completes a checkout, often while no page is open. The client therefore stores the ids of its
 // checkouts, and reads them whenever it finds the cart empty.
 import type { Identity } from './identity.js';
+import { leavesLines } from './lines.js';
 import { leaveCart, nextRound, pendingOf, type State } from './queue.js';
 import { bodyOf } from './request.js';
 import type { Tab } from './tab.js';
@@ -18,6 +19,8 @@ const isEmptyGuestCart = (state: State) => !!state.key?.token && state.cart.line
 
 const checkoutsOf = ({ checkouts, key }: State) => (checkouts && checkouts.cart === key?.id ? checkouts.ids : []);
 
+const isPartial = ({ checkouts }: State, id: string) => !!checkouts?.partial?.includes(id);
+
 const receiptOf = ({ receipt }: State) => (receipt && Math.abs(Date.now() - receipt.at) < receiptLifetime ? receipt : undefined);
 
 /** Reports whether a checkout's cart has had a sale, through this checkout or another. */
@@ -29,6 +32,7 @@ export function trackPurchases({ client, access }: Tab, request: Identity['reque
 
   const hasSale = async (state: State) => {
     for (const id of checkoutsOf(state)) {
+      if (isPartial(state, id)) continue;
       const response = await request('GET', `/checkouts/${encodeURIComponent(id)}`, { 'Cart-Token': state.key!.token! });
       if (sold(await bodyOf(response))) return true;
       if (!response.ok && response.status !== 404) throw new Error('the checkout is unavailable');
@@ -61,7 +65,11 @@ export function trackPurchases({ client, access }: Tab, request: Identity['reque
       if (cart !== client.key?.id || !client.key.token) return;
       await access((state) => {
         const others = checkoutsOf(state).filter((other) => other !== id);
-        return { checkouts: { cart, ids: checkout.state === 'cancelled' ? others : [id, ...others] } };
+        const partial = others.filter((other) => isPartial(state, other));
+        const soldPart = sold(checkout) && isPartial(state, id);
+        const sellsPart = checkout.line_item_ids && leavesLines(checkout, client.current);
+        if (soldPart || sellsPart) partial.push(id);
+        return { checkouts: { cart, ids: checkout.state === 'cancelled' ? others : [id, ...others], partial } };
       }).catch(() => {});
       if (!sold(checkout)) return;
       checked = undefined;

@@ -53,8 +53,8 @@ export interface State {
   given?: string;
   /** The customer cart's id, and the name that the credentials had for its customer. */
   owner?: { cart: string; subject?: string };
-  /** The checkouts of a guest cart that were not canceled, latest first. */
-  checkouts?: { cart: string; ids: string[] };
+  /** The checkouts of a guest cart that were not canceled, latest first, and those among them that leave lines out. */
+  checkouts?: { cart: string; ids: string[]; partial?: string[] };
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */
   receipt?: { key: CartKey; ids: string[]; at: number };
 }

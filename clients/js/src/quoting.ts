@@ -1,11 +1,12 @@
 // Keeps a client's quote up to date as the cart changes.
 import type { CartClient } from './client.js';
+import { idsOf } from './lines.js';
 import { contentsOf } from './quote.js';
 import { backoff } from './request.js';
-import type { Quote } from './types.js';
+import type { CurrentLine, Quote } from './types.js';
 
 /**
- * - `empty`: the cart has no lines, so it is not quoted.
+ * - `empty`: the cart has no selected lines, so it is not quoted.
  * - `loading`: the cart has changed, and its quote has not arrived yet.
  * - `current`: `currentQuote` belongs to the cart.
  * - `outdated`: prices have changed since the last quote. Let the shopper ask for a new one.
@@ -25,7 +26,7 @@ export interface Quoting {
  * change of prices alone: two regions with different prices would otherwise reprice the cart back and forth.
  * @param onStatus called when a request starts or ends. The client's `change` event covers other changes of `status`.
  */
-export function keepQuoted(client: CartClient, onStatus?: () => void): Quoting {
+export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[] }, onStatus?: () => void): Quoting {
   const stopping = new AbortController();
   const { signal } = stopping;
   /** The contents of the cart at the last request or current quote. */
@@ -36,11 +37,14 @@ export function keepQuoted(client: CartClient, onStatus?: () => void): Quoting {
   let failures = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
+  const lines = () => client.selectedLines?.() ?? client.current.line_items;
+  const contents = () => contentsOf(client.current) + idsOf(lines());
+
   const status = (): QuoteStatus => {
-    if (!client.current.line_items.length) return 'empty';
+    if (!lines().length) return 'empty';
     if (client.currentQuote) return 'current';
     if (failed || client.retrying) return 'failed';
-    return loading || client.pending.length || quoted !== contentsOf(client.current) ? 'loading' : 'outdated';
+    return loading || client.pending.length || quoted !== contents() ? 'loading' : 'outdated';
   };
 
   const quotable = () => !signal.aborted && status() !== 'empty' && !client.pending.length && !globalThis.document?.hidden;
@@ -60,7 +64,7 @@ export function keepQuoted(client: CartClient, onStatus?: () => void): Quoting {
   const request = async () => {
     const number = ++requests;
     clearTimeout(timer);
-    quoted = contentsOf(client.current);
+    quoted = contents();
     loading = true;
     onStatus?.();
     const succeeded = await client.quote().then(() => true, () => false);
@@ -79,9 +83,9 @@ export function keepQuoted(client: CartClient, onStatus?: () => void): Quoting {
     wasRetrying = client.retrying;
     if (client.pending.length) quoted = undefined; // Even if the commands cancel out, a quote in flight may be dropped.
     else if (client.currentQuote) {
-      quoted = contentsOf(client.current);
+      quoted = contents();
       failed = false;
-    } else if (quotable() && (quoted !== contentsOf(client.current) || (failed && recovered))) void request();
+    } else if (quotable() && (quoted !== contents() || (failed && recovered))) void request();
   };
 
   client.addEventListener('change', onChange, { signal });

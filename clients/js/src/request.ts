@@ -18,7 +18,8 @@ export interface CartRequest {
   /** The path below the cart's URL. */
   path?: string;
   context?: string;
-  idempotencyKey?: string;
+  /** The id of an edit, which is its idempotency key. */
+  operation_id?: string;
   body?: object;
 }
 
@@ -28,14 +29,14 @@ export type Requester = ReturnType<typeof requester>;
  * Returns a function that sends one request. The timeout is 10 s plus 10 s per previous failure, up to 60 s, to allow
  * for slow networks.
  */
-export const requester = (url: Address, send?: Fetch) => ({ method, key, path = '', context, idempotencyKey, body }: CartRequest, failures = 0) =>
+export const requester = (url: Address, send?: Fetch) => ({ method, key, path = '', context, operation_id, body }: CartRequest, failures = 0) =>
   (send ?? fetch)(cartURL(url, key) + path, {
     method,
     headers: {
       ...(body && { 'Content-Type': 'application/json' }),
       ...(key?.token && { 'Cart-Token': key.token }),
       ...(context && { 'Cart-Context': context }),
-      ...(idempotencyKey && { 'Idempotency-Key': idempotencyKey }),
+      ...(operation_id && { 'Idempotency-Key': operation_id }),
     },
     body: JSON.stringify(body),
     signal: AbortSignal.timeout(10_000 * Math.min(failures + 1, 6)),

@@ -23,10 +23,10 @@ const commandExpired: Problem = { type: '/problems/command-expired', detail: 'Th
 const noCart: Problem = { type: '/problems/cart-not-found', detail: 'There is no cart.' };
 
 /** Returns the request that applies an edit. */
-const editRequest = ({ type, operation_id: idempotencyKey, code, changes }: Command): CartRequest =>
+const editRequest = ({ type, operation_id, code, changes }: Command): CartRequest =>
   type === 'update'
-    ? { method: 'PATCH', idempotencyKey, body: changes }
-    : { method: type === 'apply_code' ? 'PUT' : 'DELETE', idempotencyKey, path: `/discount-codes/${encodeURIComponent(code!)}` };
+    ? { method: 'PATCH', operation_id, body: changes }
+    : { method: type === 'apply_code' ? 'PUT' : 'DELETE', operation_id, path: `/discount-codes/${encodeURIComponent(code!)}` };
 
 const operationsRequest = (operations: Command[]): CartRequest => ({ method: 'POST', path: '/operations', body: { operations } });
 

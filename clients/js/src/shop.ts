@@ -1,25 +1,41 @@
-// `cartd-client/shop` extends `cartd-client` with login, checkout, the server handler's routes, and minimal responses
-// for long carts.
+// `cartd-client/shop` extends `cartd-client` with login, checkout, selections of lines, the server handler's routes, and
+// minimal responses for long carts.
 import { checkouts, type CheckoutOptions, type Checkouts } from './checkout.js';
 import type { CartClient } from './client.js';
 import { adoptKey, requireResponse, type KeyOptions } from './keys.js';
 import { finishLeftovers } from './leftovers.js';
+import type { LineChanges, LineFilter } from './lines.js';
 import { Login, type Credentials, type LoginOptions } from './login.js';
 import { minimal } from './minimal.js';
 import { open, withDefaults } from './open.js';
 import { trackPurchases } from './purchases.js';
 import { nextRound } from './queue.js';
+import { createSelection, type QuoteOptions, type Selection } from './selection.js';
 import { Session, type SessionOptions } from './session.js';
 import { load, serialized } from './store.js';
-import type { MergeReport, ServerSnapshot } from './types.js';
+import type { CurrentCart, CurrentLine, Line, MergeReport, Quote, ServerSnapshot } from './types.js';
+import { updateLine } from './update-line.js';
 
 export type * from './index.js';
-export type { CheckoutOptions, Credentials };
+export type { CheckoutOptions, Credentials, LineChanges, LineFilter, QuoteOptions };
 export { keepQuoted, type QuoteStatus, type Quoting } from './quoting.js';
 
-export interface ShopOptions extends KeyOptions, LoginOptions, SessionOptions {}
+export interface ShopOptions extends KeyOptions, LoginOptions, SessionOptions {
+  /** Chooses the lines that quotes and checkouts cover. By default they cover all. */
+  select?: LineFilter;
+}
 
 export interface ShopClient extends CartClient, Checkouts {
+  /** With `line_item_ids`, it resolves with a quote of those lines, and `currentQuote` stays that of the selected lines. */
+  quote(options?: QuoteOptions): Promise<Quote | undefined>;
+  // This overload lets `quote` be an event listener.
+  quote(): Promise<Quote | undefined>;
+  /** Replaces the `select` option in this tab. */
+  select(filter?: LineFilter): void;
+  /** Returns the lines of `current` that `select` chooses. */
+  selectedLines(): CurrentLine[];
+  /** Waits for queued commands to be saved, then changes a line's metadata. It is never queued or retried. */
+  updateLine(line: Line, changes: LineChanges): Promise<CurrentCart>;
   /**
    * Switches to the cart of the customer that `credentials` identifies. It resolves with the merge report once the
    * guest cart has been merged. The report is undefined if another tab or the shop's server merged first, or there was
@@ -37,9 +53,11 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
   const session = routes ? new Session(options) : undefined;
   const identity = session ?? new Login(options);
   const fetch = minimal(identity.fetch, () => serialized(() => load(options.store, options.name)));
+  let selection!: Selection;
   const tab = await open(options, {
     ...identity,
     fetch,
+    quoter: (...parts) => (selection = createSelection(given.select, ...parts)),
     async prepare(tab, stored) {
       await identity.prepare(tab, stored);
       if (key) await tab.access(nextRound(adoptKey(key, replace)));
@@ -50,7 +68,10 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
   if (given.name === undefined) finishLeftovers(tab, options).catch(() => {});
   // With `routes`, the server starts the new cart. Without `currency`, the client cannot.
   const purchases = !routes && currency ? trackPurchases(tab, identity.request) : undefined;
-  return Object.assign(tab.client, checkouts(tab, identity.request, purchases), {
+  return Object.assign(tab.client, checkouts(tab, selection, identity.request, purchases), {
+    select: selection.select,
+    selectedLines: selection.lines,
+    updateLine: (line: Line, changes: LineChanges) => updateLine(tab, identity.request, line, changes),
     logIn: identity.logIn,
     async hydrate(snapshot: ServerSnapshot) {
       if (!session) throw new TypeError('hydrate needs the option `routes` or `initial`');

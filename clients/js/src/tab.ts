@@ -12,17 +12,19 @@ import type { Command, CurrentCart, Problem, Refusal } from './types.js';
 
 export interface TabOptions extends Options {
   name: string;
+  /** Replaces `createQuotes`. */
+  quoter?: typeof createQuotes;
   /** Reports whether the server has a cart for a shopper who has no key, as for a customer. */
   hasCart?(): Promise<boolean>;
-  /** Called after a request with whether it will be retried, and with the problem if no cart is available. */
-  onAttempt(retrying: boolean, problem?: Problem): void;
+  /** Called after a request, with the problem if no cart is available. */
+  onAttempt(problem?: Problem): void;
 }
 
 export type Tab = ReturnType<typeof createTab>;
 
 /** Creates a client, with the internals that other modules extend it through. It sends nothing until `start`. */
 export function createTab(options: TabOptions) {
-  const { url, currency, key, fetch, store, name } = options;
+  const { url, currency, key, fetch, store, name, quoter = createQuotes } = options;
   const request = requester(url, fetch);
   const client = new EventTarget() as CartClient;
   const closing = new AbortController();
@@ -106,7 +108,7 @@ export function createTab(options: TabOptions) {
     signal,
     access,
     onAttempt(again, problem) {
-      options.onAttempt(again, problem);
+      options.onAttempt(problem);
       if (retrying === again) return;
       retrying = again;
       dispatch();
@@ -138,7 +140,7 @@ export function createTab(options: TabOptions) {
     if (retrying) throw errorOf(noResponse);
   };
 
-  const quotes = createQuotes(client, request, saved, dispatch);
+  const quotes = quoter(client, request, saved, dispatch);
 
   Object.assign(client, commands(submit), {
     async discard(id) {

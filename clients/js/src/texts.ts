@@ -10,9 +10,9 @@ const cartFull = 'Your cart is full. Remove something first.';
  * `{name}` stands for that field of the problem or message.
  */
 export const defaultTexts = {
-  error: 'Something went wrong. Try again.',
-  unavailable: 'The cart is unavailable. Try again in a moment.',
-  line: '{title}: {text}',
+  'general.error': 'Something went wrong. Try again.',
+  'general.unavailable': 'The cart is unavailable. Try again in a moment.',
+  'general.line': '{title}: {text}',
 
   'cart-expired': 'Your cart has expired.',
   'cart-merged': cartChanged,
@@ -108,7 +108,7 @@ function render(keys: string[], fields: object, { texts = {}, locale }: TextOpti
 
 function withTitle(text: string, { line_item_id }: Facts, options: TextOptions): string {
   const line = line_item_id && options.lines?.find(({ id }) => id === line_item_id);
-  return line ? render(['line'], { title: line.title ?? line.sku, text }, options)! : text;
+  return line ? render(['general.line'], { title: line.title ?? line.sku, text }, options)! : text;
 }
 
 /** Returns a quote's message as plain text for the shopper. A code that has no text keeps the shop's own `detail`. */
@@ -119,7 +119,7 @@ export function describeMessage(message: QuoteMessage, options: TextOptions = {}
 
 /** Returns the keys of a problem's texts. Holds and quantity rules share theirs with the corresponding messages. */
 function problemKeys(problem: Problem): string[] {
-  const name = problem.type?.replace('/problems/', '') ?? 'unavailable';
+  const name = problem.type?.replace('/problems/', '') ?? 'general.unavailable';
   const cases = casesOf(problem);
   if (name === 'hold-unavailable') return [name, ...keysOf('hold_unavailable', cases)];
   if (name === 'quantity-limit' && cases.length) return [...keysOf('quantity_unavailable', cases), name];
@@ -136,6 +136,6 @@ export function describeProblem(problem: Problem, options: TextOptions = {}): st
 
   const temporary = status >= 500 || status === 429;
   const specific = render(problemKeys(problem), { ...problem, total: quote?.total }, options);
-  const text = specific ?? render([temporary ? 'unavailable' : 'error'], problem, options)!;
+  const text = specific ?? render([temporary ? 'general.unavailable' : 'general.error'], problem, options)!;
   return withTitle(text, problem, options);
 }

@@ -20,7 +20,7 @@ function run(cwd, program, ...args) {
   return stdout;
 }
 
-for (const entry of ['cartd-client', 'cartd-client/shop', 'cartd-client/react', 'cartd-client/server']) {
+for (const entry of ['cartd-client', 'cartd-client/shop', 'cartd-client/store', 'cartd-client/react', 'cartd-client/ui', 'cartd-client/server']) {
   test(`${entry} has the size that the README states`, (t) => {
     const { outputFiles } = buildSync({ stdin: { contents: `export * from '${entry}'`, resolveDir: app }, external: ['react'], bundle: true, minify: true, format: 'esm', write: false });
     const size = gzipSync(outputFiles[0].contents).length;

@@ -68,5 +68,6 @@ test("the entry runs with only the web's globals, as on an edge runtime", async 
   assert.equal((await edge.catalogEndpoint(() => ({ items: [] }), { secret })(signed(lookup))).status, 200);
   const { routes } = edge.createCartHandler({ url: 'http://cartd.test', apiKey: 'key', currency: 'EUR', fetch: async () => Response.json({ id: 'a', token: 'b' }) });
   const response = await routes.POST(new Request('https://shop.test/v1/carts', { method: 'POST' }));
-  assert.deepEqual([response.status, response.headers.getSetCookie().length], [201, 1]);
+  const cookies = response.headers.getSetCookie().map((cookie) => cookie.split('=')[0]);
+  assert.deepEqual([response.status, cookies], [201, ['cartd_EUR', 'cartd_EUR_new_EUR_a']]);
 });

@@ -11,7 +11,10 @@ import { app, Cartd } from './harness.js';
 
 export const sdk = await import(createRequire(join(app, 'index.js')).resolve('cartd-client/server'));
 
-/** Starts cartd and a shop whose endpoints use the package. Shipping costs 500, and the code FREE pays for everything. */
+/**
+ * Starts cartd and a shop whose endpoints use the package. Shipping costs 500, the code FREE pays for
+ * everything, and a shopper with a tax id pays 100 a unit.
+ */
 export async function startShop(...flags) {
   const directory = mkdtempSync(`${process.env.CARTD}-shop-`);
   const file = (name, content) => (writeFileSync(join(directory, name), content), join(directory, name));
@@ -22,6 +25,7 @@ export async function startShop(...flags) {
   const endpoints = {
     '/catalog': sdk.catalogEndpoint(({ items }) => ({ items: items.filter(({ sku }) => products[sku]).map(({ sku }) => ({ sku, ...products[sku] })) }), { secret }),
     '/quote': sdk.quoteEndpoint(({ cart }) => ({
+      prices: cart.billing_address?.tax_id ? cart.line_items.map(({ id }) => ({ line_item_id: id, unit_price: 100 })) : undefined,
       adjustments: [cart.discount_codes.includes('FREE') ? { type: 'discount', label: 'Free', amount: -cart.subtotal.amount } : { type: 'shipping', label: 'Shipping', amount: 500 }],
     }), { secret }),
     '/webhook': sdk.webhookEndpoint({ 'checkout.completed': (checkout) => completed.push(checkout) }, { secret }),
@@ -62,6 +66,7 @@ class Browser {
   constructor(options) {
     const jar = {
       get: (name) => (this.cookies.has(name) ? { value: this.cookies.get(name) } : undefined),
+      getAll: () => [...this.cookies].map(([name, value]) => ({ name, value })),
       set: (name, value, { maxAge }) => {
         if (this.rendering) throw new Error('cookies are read-only');
         if (maxAge) this.cookies.set(name, value);
@@ -85,14 +90,29 @@ class Browser {
 
   /** Sends a request to `routes`, as the page would. */
   async fetch(method, path, body, headers) {
-    const Cookie = [...this.cookies].map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('; ');
-    const request = new Request(`https://shop.test/api/cart${path}`, { method, headers: { Cookie, 'Content-Type': 'application/json', ...headers }, body: JSON.stringify(body) });
-    const response = await this.carts.routes[method](request);
-    for (const cookie of response.headers.getSetCookie()) {
-      const [, name, value] = /^(.*?)=(.*?);/.exec(cookie);
-      this.cookies.set(name, decodeURIComponent(value));
-    }
+    const init = { method, headers: { Cookie: this.#cookieHeader(), 'Content-Type': 'application/json', ...headers }, body: JSON.stringify(body) };
+    const response = await this.carts.routes[method](new Request(`https://shop.test/api/cart${path}`, init));
+    this.receive(response.headers);
     return response;
+  }
+
+  /** Runs `work` in a request of its own. It returns the response's headers, which the browser has not received yet. */
+  async send(work) {
+    const headers = new Headers();
+    await work(this.carts.for(new Request('https://shop.test', { headers: { Cookie: this.#cookieHeader() } }), headers));
+    return headers;
+  }
+
+  receive(...responseHeaders) {
+    for (const cookie of responseHeaders.flatMap((headers) => headers.getSetCookie())) {
+      const [, name, value] = /^(.*?)=(.*?);/.exec(cookie);
+      if (value) this.cookies.set(name, decodeURIComponent(value));
+      else this.cookies.delete(name);
+    }
+  }
+
+  #cookieHeader() {
+    return [...this.cookies].map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('; ');
   }
 
   /** Opens a checkout at the quoted total. */
@@ -104,3 +124,6 @@ class Browser {
 
 /** Returns a matcher for `assert.rejects`. */
 export const problemOf = (name) => (error) => error instanceof sdk.CartdError && error.problem.type === `/problems/${name}`;
+
+/** Flags for `startShop` that let cartd wait for a heavily loaded machine. */
+export const longTimeouts = ['--quote-timeout=10s', '--ledger-timeout=10s'];

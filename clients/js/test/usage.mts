@@ -2,6 +2,8 @@
 import { openCart, type Problem } from 'cartd-client';
 import { catalogEndpoint, quoteEndpoint, type CartHandler, type HoldInput, type PaymentProvider } from 'cartd-client/server';
 import { openCart as openShopCart } from 'cartd-client/shop';
+import { createCartStore } from 'cartd-client/store';
+import { formatMoney, notSavedForLater, savedForLater } from 'cartd-client/ui';
 import { createStore } from 'idb-keyval';
 
 const cart = await openCart({ url: '', currency: 'EUR', store: createStore('shop', 'carts') });
@@ -22,6 +24,7 @@ await customerCart.checkout({ quote_id: customerCart.currentQuote?.id });
 
 await Promise.all([{ sku: 'MUG' }].map(cart.add));
 document.body.onclick = customerCart.checkout;
+document.body.onclick = customerCart.quote;
 
 // @ts-expect-error: an item needs a SKU
 await cart.add({ quantity: 1 });
@@ -36,3 +39,14 @@ declare const carts: CartHandler;
 declare const provider: PaymentProvider;
 const result = await carts.pay((await carts.checkout({ holds })).id, provider);
 if (result.status === 'unavailable') result.problem.payments_pending satisfies boolean | undefined;
+
+quoteEndpoint(({ cart }) => ({
+  prices: cart.line_items.filter((line) => !line.back_end_price).map(({ id }) => ({ line_item_id: id, unit_price: 1200 })),
+  adjustments: cart.billing_address?.tax_id ? [] : [{ type: 'tax', label: 'VAT', amount: 228, metadata: { rate: '19' } }],
+}));
+
+const store = createCartStore({ url: '/api/cart', initial: await carts.snapshot(), select: notSavedForLater });
+store.subscribe(({ total }) => formatMoney(total));
+await store.updateLine(store.get().lines[0], savedForLater(true));
+document.body.onsubmit = store.submit;
+document.body.onclick = store.requestQuote;

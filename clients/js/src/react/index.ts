@@ -1,7 +1,7 @@
 'use client';
 // `cartd-client/react` provides the cart of `cartd-client/shop` to React components.
 import { createContext, createElement, useContext, useEffect, useMemo, useSyncExternalStore, type ReactElement, type ReactNode } from 'react';
-import { CartStore, type CartActions, type CartState, type StoreOptions } from './store.js';
+import { CartStore, type CartActions, type CartState, type StoreOptions } from '../state.js';
 
 export type * from '../shop.js';
 export type { CartActions, CartState };

@@ -2,23 +2,11 @@
 //
 // They are not signed, because cartd checks every token. The context has a cookie of its own because each write changes
 // it: if it shared the cart's cookie, a slow response could bring back a cart that the browser has since left.
-import { parse, serialize } from 'cookie';
+//
+// Handlers for several currencies may have the same cookie name. The first to use that name keeps it, and the others
+// append their currency.
 import { environment } from './environment.js';
-
-export interface CookieAttributes {
-  path: string;
-  domain?: string;
-  maxAge: number;
-  httpOnly: boolean;
-  secure: boolean;
-  sameSite: 'lax' | 'strict' | 'none';
-}
-
-/** The cookies of one request. Next.js's `cookies()` and SvelteKit's `event.cookies` fit. `set` may throw. */
-export interface CookieJar {
-  get(name: string): string | { value: string } | undefined;
-  set(name: string, value: string, attributes: CookieAttributes): unknown;
-}
+import { ifWritable, type CookieAttributes, type CookieJar } from './jar.js';
 
 export interface CookieOptions extends Partial<Pick<CookieAttributes, 'path' | 'domain' | 'secure' | 'sameSite'>> {
   name?: string;
@@ -29,14 +17,23 @@ export interface GuestKey {
   token: string;
 }
 
+export interface CreatedCart extends GuestKey {
+  /** Identifies the command that created the cart. It is the same for commands with the same idempotency key. */
+  origin: string;
+}
+
 /** The contents of the cart's cookie. */
 export interface Saved {
+  /** The currency of the carts. Older releases did not record it. */
+  currency?: string;
   /** The guest cart, with the ids of its latest checkouts. */
   guest?: GuestKey & { checkouts?: string[] };
   /** The previous guest cart, which was bought. It gives access only to checkouts. */
   bought?: GuestKey;
   /** The last login merge. */
   merged?: { id: string; into: string };
+  /** The last checkout that the server opened, with a digest of the form that confirmed it. */
+  confirmed?: { form: string; checkout: string };
 }
 
 /** The longest lifetime that browsers allow, in seconds. cartd decides when the cart expires. */
@@ -55,50 +52,113 @@ const isWord = (value: unknown) => typeof value === 'string' && /^[\w-]{1,512}$/
 
 export const isGuestKey = (key?: Partial<GuestKey>): key is GuestKey => isWord(key?.id) && isWord(key?.token);
 
-/** Returns a jar that reads the cookies of `request` and appends changes to `responseHeaders`, or is read-only. */
-export function jarOf(request: Request, responseHeaders?: Headers): CookieJar {
-  const values = parse(request.headers.get('Cookie') ?? '');
-  return {
-    get: (name) => values[name],
-    set(name, value, attributes) {
-      if (!responseHeaders) throw new TypeError('no response headers were passed to carts.for');
-      responseHeaders.append('Set-Cookie', serialize(name, value, attributes));
-      values[name] = value;
-    },
-  };
+export const asGuest = ({ token }: GuestKey): Record<string, string> => ({ 'Cart-Token': token });
+
+/** Returns the valid parts of a cart's cookie. */
+function parseSaved(value: string): Saved {
+  try {
+    const { currency, guest, bought, merged, confirmed } = JSON.parse(value);
+    const checkouts = [guest?.checkouts].flat().filter(isWord).slice(-maxCheckouts);
+    return {
+      currency: isWord(currency) ? currency : undefined,
+      guest: isGuestKey(guest) ? { id: guest.id, token: guest.token, checkouts } : undefined,
+      bought: isGuestKey(bought) ? bought : undefined,
+      merged: isWord(merged?.id) && isWord(merged?.into) ? merged : undefined,
+      confirmed: isWord(confirmed?.form) && isWord(confirmed?.checkout) ? confirmed : undefined,
+    };
+  } catch {
+    return {};
+  }
 }
 
 export class CartCookies {
   readonly jar: CookieJar;
-  readonly #name: string;
+  readonly #currency: string;
+  readonly #baseName: string;
+  /** The currency of the cookie named `#baseName`, if it had to be looked up. */
+  #baseCurrency?: string;
   readonly #attributes: Omit<CookieAttributes, 'maxAge'>;
 
   constructor(jar: CookieJar, currency: string, { name = `cartd_${currency}`, ...attributes }: CookieOptions = {}) {
     this.jar = jar;
-    this.#name = name;
+    this.#currency = currency;
+    this.#baseName = name;
     // Safari rejects secure cookies from http://localhost.
     this.#attributes = { path: '/', sameSite: 'lax', secure: environment('NODE_ENV') !== 'development', ...attributes, httpOnly: true };
   }
 
-  /** Returns the valid parts of the cart's cookie. */
+  /** The name of the cart's cookie. */
+  get #name() {
+    const ownName = `${this.#baseName}_${this.#currency}`;
+    const owner = this.#baseCurrency ?? parseSaved(this.#get(this.#baseName)).currency ?? this.#currency;
+    return owner === this.#currency && !this.#get(ownName) ? this.#baseName : ownName;
+  }
+
+  /** The start of the name of each cookie that records a created cart. The cart's id follows. */
+  get #createdPrefix() {
+    return `${this.#baseName}_new_${this.#currency}_`;
+  }
+
   read(): Saved {
-    try {
-      const { guest, bought, merged } = JSON.parse(this.#get(this.#name));
-      const checkouts = [guest?.checkouts].flat().filter(isWord).slice(-maxCheckouts);
-      return {
-        guest: isGuestKey(guest) ? { id: guest.id, token: guest.token, checkouts } : undefined,
-        bought: isGuestKey(bought) ? bought : undefined,
-        merged: isWord(merged?.id) && isWord(merged?.into) ? merged : undefined,
-      };
-    } catch {
-      return {};
-    }
+    const saved = parseSaved(this.#get(this.#name));
+    const [first] = this.created();
+    const overwritten = first && first.id !== saved.guest?.id;
+    return overwritten ? { ...saved, guest: { id: first.id, token: first.token } } : saved;
+  }
+
+  /** Returns the keys of all present and bought guest carts under this cookie name, beginning with this currency's. */
+  guestKeys(): GuestKey[] {
+    const others = this.#cartNames().filter((name) => name !== this.#name).map((name) => parseSaved(this.#get(name)));
+    return [this.read(), ...others].flatMap(({ guest, bought }) => [guest, bought]).filter(isGuestKey);
+  }
+
+  /** Returns the guest cart if neither the cookie's name nor its value tells the currency. */
+  guestOfUnknownCurrency(): GuestKey | undefined {
+    const { currency, guest } = this.read();
+    const hasDefaultName = this.#name === `cartd_${this.#currency}`;
+    return currency || hasDefaultName ? undefined : guest;
+  }
+
+  /** Records the currency of the cart that `guestOfUnknownCurrency` returned. */
+  recordCurrency(currency: string) {
+    const name = this.#name;
+    ifWritable(() => this.#set(name, JSON.stringify({ ...this.read(), currency }), cartLifetime));
+    if (name === this.#baseName) this.#baseCurrency = currency;
+  }
+
+  /**
+   * Returns the guest cart, followed by the carts that were created concurrently. Browsers send older cookies first, so
+   * all requests agree on the guest cart, whichever response has set the cart's cookie last.
+   */
+  created(): CreatedCart[] {
+    const recorded = this.#namesFrom(this.#createdPrefix).map((name) => {
+      const [token, origin] = this.#get(name).split('.');
+      return { id: name.slice(this.#createdPrefix.length), token, origin };
+    });
+    const carts = recorded.filter((cart) => isWord(cart.origin) && isGuestKey(cart));
+    const { guest } = parseSaved(this.#get(this.#name));
+    return carts.some(({ id }) => id === guest?.id) ? carts : [];
+  }
+
+  recordCreation({ id, token, origin }: CreatedCart) {
+    // A cookie that cannot be listed could never be read or deleted.
+    if (Array.isArray(this.jar.getAll?.())) this.#set(this.#createdPrefix + id, `${token}.${origin}`, cartLifetime);
+  }
+
+  forgetDuplicate(id: string) {
+    ifWritable(() => {
+      this.update({}); // The cart's cookie may still name the duplicate.
+      this.#delete([this.#createdPrefix + id]);
+    });
   }
 
   /** Changes the cart's cookie. It throws if cookies are read-only, as they are while a page renders. */
   update(change: Saved) {
+    const before = this.read();
+    const after = { ...before, ...change, currency: this.#currency };
     try {
-      this.#set(this.#name, JSON.stringify({ ...this.read(), ...change }), cartLifetime);
+      this.#set(this.#name, JSON.stringify(after), cartLifetime);
+      if (after.guest?.id !== before.guest?.id) this.#delete(this.#namesFrom(this.#createdPrefix));
     } catch (cause) {
       throw new TypeError('cannot set the cart cookie; change the cart in an action or route handler, not while rendering', { cause });
     }
@@ -106,9 +166,7 @@ export class CartCookies {
 
   /** Is like `update`, for a change that a later request can repeat. */
   updateIfWritable(change: Saved) {
-    try {
-      this.update(change);
-    } catch {} // The page is rendering.
+    ifWritable(() => this.update(change));
   }
 
   /** Returns the context of this browser's last write, if that write was to the guest cart `id` or to a customer cart. */
@@ -124,8 +182,27 @@ export class CartCookies {
     } catch {} // Without it, the next read may come from a node that has not seen the write yet.
   }
 
+  /** Deletes the cookies of all currencies that share this cookie name. */
   clear() {
-    for (const name of [this.#name, `${this.#name}_context`]) this.#set(name, '', 0);
+    this.#delete(this.#cartNames().flatMap((name) => [name, `${name}_context`]));
+    this.#delete(this.#namesFrom(`${this.#baseName}_new_`).filter((name) => /_new_[A-Z]{3}_[\w-]{22}$/.test(name)));
+  }
+
+  /** Returns the names of the carts' cookies of all currencies that share this cookie name. */
+  #cartNames(): string[] {
+    const isCartCookie = (name: string) => name === `${this.#baseName}_${parseSaved(this.#get(name)).currency}`;
+    return [...new Set([this.#name, this.#baseName, ...this.#namesFrom(this.#baseName).filter(isCartCookie)])];
+  }
+
+  /** Returns the names that consist of `prefix` and a word. Other names may be invalid in a response. */
+  #namesFrom(prefix: string): string[] {
+    const all = this.jar.getAll?.();
+    const names = Array.isArray(all) ? all.map(({ name }) => `${name}`) : [];
+    return names.filter((name) => name.startsWith(prefix) && isWord(name.slice(prefix.length)));
+  }
+
+  #delete(names: string[]) {
+    for (const name of names) this.#set(name, '', 0);
   }
 
   #get(name: string) {

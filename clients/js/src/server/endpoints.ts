@@ -44,7 +44,7 @@ export function catalogEndpoint(lookUp: (request: CatalogRequest) => CatalogResp
   return endpoint<CatalogRequest>('catalog.lookup', options, async (request) => Response.json(await lookUp(request)));
 }
 
-/** Returns the handler for `--quote-url`. `quote` computes discounts, shipping and tax for exactly the given cart. */
+/** Returns the handler for `--quote-url`. `quote` computes unit prices, discounts, shipping and tax for exactly the given cart. */
 export function quoteEndpoint(quote: (request: QuoteRequest) => QuoteResponse | Promise<QuoteResponse>, options?: EndpointOptions) {
   return endpoint<QuoteRequest>('cart.quote', options, async (request) => Response.json(await quote(request)));
 }

@@ -20,6 +20,11 @@ export class CartdError extends Error {
 export const cartdError = (status: number, type: Problem['type'], detail: string, more?: Partial<Problem>) =>
   new CartdError({ ...more, type, status, detail });
 
+export const cartUnavailable = { type: '/problems/cart-unavailable', status: 503, detail: 'The cart is unavailable. Try again in a moment.' } satisfies Problem;
+
+/** Returns the problem for a browser. A rejected API key is the shop's fault, so the browser must keep its commands. */
+export const shopperProblem = ({ problem }: CartdError): CartdError['problem'] => (problem.status === 401 ? cartUnavailable : problem);
+
 /** Reports whether `error` is a response from cartd that a retry would not change. */
 export const isRejection = (error: unknown): error is CartdError => error instanceof CartdError && !error.unavailable;
 

@@ -1,5 +1,7 @@
+import type { LineFilter } from '../lines.js';
 import type { Checkout } from '../types.js';
-import { CartCookies, jarOf, type CookieJar, type CookieOptions } from './cookies.js';
+import { CartCookies, type CookieOptions } from './cookies.js';
+import { jarOf, type CookieJar } from './jar.js';
 import { Payments, type KnownPaymentResult } from './payments.js';
 import type { Payment, PaymentProvider, PaymentResult } from './provider.js';
 import { createReminder } from './reminders.js';
@@ -15,8 +17,10 @@ export interface CartHandlerOptions extends Connection {
   currency: string;
   /** Returns the cookies of the present request, like `cookies` from `next/headers`. Without it, use `carts.for`. */
   cookies?: () => CookieJar | Promise<CookieJar>;
-  /** Returns the id of the logged-in customer, or nothing for a guest. It gets the request from `routes` and `for`. */
+  /** Returns the id of the logged-in customer, or nothing for a guest. It gets the request from `handle` and `for`. */
   customer?: (request?: Request) => CustomerId | Promise<CustomerId>;
+  /** Chooses the lines that `snapshot`, `quote` and `checkout` cover. Give the browser's client the same function. */
+  select?: LineFilter;
   /** The cookie's name and attributes. It is always httpOnly. */
   cookie?: CookieOptions;
   /** The deadline of a read, including retries, in ms. The default is 2,000. */
@@ -25,7 +29,7 @@ export interface CartHandlerOptions extends Connection {
   writeTimeout?: number;
   /** Returns the `order_id` with which `pay` completes a checkout. It must return the same id on every call. */
   orderId?: (checkout: Checkout) => string | Promise<string>;
-  /** Receives the errors that `snapshot`, `routes` and `pay` handle themselves. The default logs them. */
+  /** Receives the errors that `snapshot`, `submit`, `handle` and `pay` handle themselves. The default logs them. */
   onError?: (error: unknown) => void;
 }
 
@@ -35,7 +39,9 @@ export type RouteHandler = (request: Request) => Promise<Response>;
 export interface CartHandler extends Shopper {
   /** Returns the shopper of `request`. Cookies are appended to `responseHeaders`, and are read-only without it. */
   for(request: Request, responseHeaders?: Headers): Shopper;
-  /** Serves the browser client. Mount it for all paths below the client's `url`. All methods have the same handler. */
+  /** Serves the browser client. Mount it for all methods and all paths below the client's `url`. */
+  handle: RouteHandler;
+  /** `handle` under the name of each method, as a route file of Next.js exports it. */
   routes: Record<'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE', RouteHandler>;
 
   /**
@@ -57,7 +63,7 @@ export interface CartHandler extends Shopper {
 }
 
 export function createCartHandler(options: CartHandlerOptions): CartHandler {
-  const { currency, cookies, timeout = 2000, writeTimeout = 8000, orderId, onError = logError } = options;
+  const { currency, cookies, select, timeout = 2000, writeTimeout = 8000, orderId, onError = logError } = options;
   if (!/^[A-Z]{3}$/.test(currency)) throw new TypeError('createCartHandler: `currency` must be an ISO 4217 code, such as "EUR"');
   if (!(timeout > 0 && writeTimeout > 0)) throw new TypeError('createCartHandler: timeouts must be positive');
   const transport = new Transport(options);
@@ -66,19 +72,20 @@ export function createCartHandler(options: CartHandlerOptions): CartHandler {
     const customer = customerId(given ?? (await options.customer?.(request)));
     return new Session(transport, new CartCookies(jar, currency, options.cookie), currency, customer, new Deadline(kind === 'read' ? timeout : writeTimeout));
   };
-  const route: RouteHandler = (request) => serve(request, (headers) => open(jarOf(request, headers), request, 'write'), onError);
+  const handle: RouteHandler = (request) => serve(request, (headers) => open(jarOf(request, headers), request, 'write'), onError);
   const payments = (checkoutId: string, provider: PaymentProvider) => new Payments({ transport, timeout: writeTimeout, orderId, onError }, checkoutId, provider);
 
   return {
     ...createShopper(async (kind, customer) => {
       if (!cookies) throw new TypeError('createCartHandler: set the `cookies` option, or use carts.for(request)');
       return open(await cookies(), undefined, kind, customer);
-    }, onError),
+    }, onError, select),
     for(request, responseHeaders) {
       const jar = jarOf(request, responseHeaders);
-      return createShopper((kind, customer) => open(jar, request, kind, customer), onError);
+      return createShopper((kind, customer) => open(jar, request, kind, customer), onError, select);
     },
-    routes: { GET: route, POST: route, PUT: route, PATCH: route, DELETE: route },
+    handle,
+    routes: { GET: handle, POST: handle, PUT: handle, PATCH: handle, DELETE: handle },
     pay: (checkoutId, provider) => payments(checkoutId, provider).pay(),
     resumePayment: (checkoutId, provider, payment) => payments(checkoutId, provider).resume(payment),
     cancelPayment: (checkoutId, provider) => payments(checkoutId, provider).cancel(),

@@ -3,10 +3,13 @@ export { catalogEndpoint, quoteEndpoint, webhookEndpoint } from './endpoints.js'
 export { CartdError } from './error.js';
 export { createCartHandler } from './handler.js';
 
-export type { CookieAttributes, CookieJar, CookieOptions } from './cookies.js';
+export type { CheckoutOptions } from './checkout.js';
+export type { CommandOptions } from './context.js';
+export type { CookieOptions } from './cookies.js';
 export type { CatalogItem, CatalogRequest, CatalogResponse, EndpointOptions, HoldInput, QuoteRequest, QuoteResponse, WebhookEvent, WebhookHandlers } from './endpoints.js';
 export type { CartHandler, CartHandlerOptions, RouteHandler } from './handler.js';
+export type { CookieAttributes, CookieJar } from './jar.js';
 export type { KnownPaymentResult } from './payments.js';
 export type { Payment, PaymentProvider, PaymentRequest, PaymentResult, PaymentStatus } from './provider.js';
-export type { CheckoutOptions, CommandOptions, QuotedSnapshot, Shopper } from './shopper.js';
+export type { QuotedSnapshot, Shopper } from './shopper.js';
 export type { Cart, CartPatch, Checkout, Line, LineItem, MergeReport, Money, PostalAddress, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';

@@ -1,8 +1,8 @@
 // Links in reminder emails, which open a guest's cart in another browser.
 import type { Cart, Snapshot } from '../types.js';
-import { isGuestKey } from './cookies.js';
+import { asGuest, isGuestKey } from './cookies.js';
 import { isRejection, unlessGone } from './error.js';
-import { asGuest, type Session } from './session.js';
+import type { Session } from './session.js';
 import { segment, type Deadline, type Transport } from './transport.js';
 
 /** Returns a secret that `restore` accepts. It is safe to use in a URL without encoding. */

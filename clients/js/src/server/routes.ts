@@ -3,8 +3,8 @@
 // The routes are the part of cartd's API that a shopper needs. The credentials come from the cookies, never from the
 // request's headers, and cartd applies the shopper's rules to everything that is forwarded.
 import type { Checkout } from '../types.js';
-import { readBody } from './body.js';
-import { CartdError, cartdError } from './error.js';
+import { CartdError, cartdError, shopperProblem } from './error.js';
+import { readOwnRequest } from './incoming.js';
 import type { Session } from './session.js';
 import { serverSnapshot } from './shopper.js';
 import { errorOf, type Reply } from './transport.js';
@@ -22,9 +22,6 @@ const cartRoutes: [path: RegExp, ...methods: string[]][] = [
 const requestHeaders = ['Cart-Context', 'Content-Type', 'Idempotency-Key', 'If-Match', 'If-None-Match', 'Last-Event-ID', 'Prefer'];
 const responseHeaders = ['Cart-Context', 'Content-Type', 'ETag', 'Idempotent-Replayed', 'Preference-Applied', 'Retry-After'];
 
-/** cartd's limit for a request body, in bytes. */
-const maxBody = 64 << 10;
-
 /** How long an event stream lasts, in ms. Reconnecting checks the cookies again, which ends a stream after a logout. */
 const streamLifetime = 5 * 60_000;
 
@@ -36,18 +33,12 @@ export async function serve(request: Request, open: (headers: Headers) => Promis
   // no-transform keeps proxies and frameworks from compressing, and so delaying, events.
   const headers = new Headers({ 'Cache-Control': 'private, no-store, no-transform', 'X-Content-Type-Options': 'nosniff' });
   try {
-    if (request.method !== 'GET' && isCrossOrigin(request)) throw cartdError(403, '/problems/forbidden', 'The cart cannot be changed from another site.');
-    const body = await readBody(request, maxBody).catch(() => {
-      throw cartdError(400, '/problems/malformed-request', 'The body ended early.'); // The client recognizes this text.
-    });
-    if (!body) throw cartdError(413, '/problems/body-too-large', `The body is larger than ${maxBody} bytes.`);
+    const body = await readOwnRequest(request);
     return await route(request, body, await open(headers), headers);
   } catch (error) {
     if (!(error instanceof CartdError)) throw error;
-    let { problem } = error;
-    if (problem.status === 401 || (error.cause && !request.signal.aborted)) onError(error);
-    // A rejected API key is the shop's fault. The browser must keep its commands until that is fixed.
-    if (problem.status === 401) problem = { type: '/problems/cart-unavailable', status: 503, detail: 'The cart is unavailable. Try again in a moment.' };
+    if (error.problem.status === 401 || (error.cause && !request.signal.aborted)) onError(error);
+    const problem = shopperProblem(error);
     headers.set('Content-Type', 'application/problem+json');
     return new Response(JSON.stringify(problem), { status: problem.status, headers });
   }
@@ -108,7 +99,7 @@ async function forward(request: Request, body: Uint8Array, session: Session, hea
     headers.set('X-Accel-Buffering', 'no'); // for nginx
     return new Response(relay(response, stream), { headers });
   }
-  if (response.ok && path === '/checkout') session.opened((reply as Reply<Checkout>).body);
+  if (response.ok && path === '/checkout') await session.opened((reply as Reply<Checkout>).body);
   else if (response.ok && method !== 'GET') session.wrote(response);
   return new Response(JSON.stringify(reply.body), { status: response.status, headers });
 }
@@ -132,17 +123,4 @@ function relay(response: Response, upstream: AbortController) {
       upstream.abort();
     },
   });
-}
-
-/**
- * Reports whether a browser sent the request for a page of another origin. Browsers send `Sec-Fetch-Site` only over
- * HTTPS and to localhost, and `Origin` with every write. A request with neither is not from a browser.
- */
-function isCrossOrigin({ headers, url }: Request) {
-  const site = headers.get('Sec-Fetch-Site');
-  if (site) return site !== 'same-origin';
-  const origin = headers.get('Origin');
-  if (origin === null) return false;
-  const hosts = [headers.get('X-Forwarded-Host')?.split(',')[0].trim(), headers.get('Host') ?? new URL(url).host];
-  return !hosts.includes(origin.replace(/^https?:\/\//, ''));
 }

@@ -1,12 +1,14 @@
 // Decides which cart belongs to the shopper of a request, and calls cartd with that shopper's rights.
+import { leavesLines } from '../lines.js';
 import type { Cart, Checkout, MergeReport, Snapshot } from '../types.js';
-import { maxCheckouts, type CartCookies, type CookieJar, type GuestKey } from './cookies.js';
+import { asGuest, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
+import { digest } from './digest.js';
+import { combineDuplicates } from './duplicates.js';
 import { CartdError, cartdError, isGone, isRejection, unlessGone } from './error.js';
+import type { CookieJar } from './jar.js';
 import { segment, type Call, type Deadline, type Reply, type Transport } from './transport.js';
 
 type Credentials = Record<string, string>;
-
-export const asGuest = ({ token }: GuestKey): Credentials => ({ 'Cart-Token': token });
 
 export const snapshotOf = ({ response, body }: Reply<Cart>): Snapshot => ({ cart: body, context: response.headers.get('Cart-Context') ?? '' });
 
@@ -17,6 +19,8 @@ const ensuring = new WeakMap<CookieJar, Promise<unknown>>();
 
 /** One call on behalf of a shopper. */
 export class Session {
+  #prepared?: Promise<void>;
+
   constructor(
     readonly transport: Transport,
     readonly cookies: CartCookies,
@@ -37,6 +41,10 @@ export class Session {
     return this.transport.call<T>({ method, path, headers, body, deadline: this.deadline });
   }
 
+  readGuest(key: GuestKey) {
+    return withContext(this.cookies.context(key.id), (context) => this.call<Cart>('GET', `/carts/${segment(key.id)}`, { ...asGuest(key), 'Cart-Context': context }));
+  }
+
   /** Returns the shopper's cart, or undefined if a guest has none. It merges a guest cart into a customer's first. */
   async load(): Promise<Snapshot | undefined> {
     if (!this.customer) return (await this.#loadGuest()).snapshot;
@@ -46,8 +54,8 @@ export class Session {
     return snapshotOf(await withContext(this.cookies.context(), (context) => this.call<Cart>('GET', path, { ...this.credentials, 'Cart-Context': context })));
   }
 
-  /** Returns the shopper's cart, creating it if necessary. */
-  ensure(): Promise<Snapshot & { created?: boolean }> {
+  /** Returns the shopper's cart, creating it if necessary for the command with this `idempotencyKey`. */
+  ensure(idempotencyKey?: string): Promise<Snapshot & { created?: boolean }> {
     const run = async () => {
       if (this.customer) return (await this.load()) as Snapshot;
       const { snapshot, bought } = await this.#loadGuest();
@@ -55,6 +63,7 @@ export class Session {
       const reply = await this.call<Cart & { token: string }>('POST', '/carts', {}, { currency: this.currency });
       const { token, ...cart } = reply.body;
       this.cookies.update({ guest: { id: cart.id, token }, merged: undefined, ...(bought && { bought }) });
+      this.cookies.recordCreation({ id: cart.id, token, origin: await digest(idempotencyKey || cart.id) });
       this.wrote(reply.response);
       return { ...snapshotOf(reply), cart, created: true };
     };
@@ -68,8 +77,11 @@ export class Session {
    * cartd itself checks that the credentials fit the cart.
    */
   async check(id: string) {
+    const isDuplicate = this.cookies.created().slice(1).some((cart) => cart.id === id);
+    await this.#prepare();
     const { guest, bought, merged: earlier } = this.cookies.read();
-    const replaced = () => cartdError(410, '/problems/cart-expired', 'The cart was bought, and the shopper has a new one.');
+    const replaced = () => cartdError(410, '/problems/cart-expired', 'The shopper has a new cart.');
+    if (isDuplicate) throw replaced();
     if (this.customer) {
       const merged = (await this.#mergeIfPossible()) ?? earlier;
       // The merge may have been for the previous customer of this browser.
@@ -88,8 +100,7 @@ export class Session {
 
   /** Returns the credentials that may give access to a checkout, most likely first. */
   checkoutCredentials(): Credentials[] {
-    const { guest, bought } = this.cookies.read();
-    return [...(this.customer ? [this.credentials] : []), ...[guest, bought].flatMap((key) => (key ? [asGuest(key)] : []))];
+    return [...(this.customer ? [this.credentials] : []), ...this.cookies.guestKeys().map(asGuest)];
   }
 
   /** Calls a route of checkout `id`. It returns undefined if the checkout is not the shopper's. */
@@ -106,10 +117,12 @@ export class Session {
     this.cookies.saveContext(this.customer ? undefined : this.cookies.read().guest?.id, response.headers.get('Cart-Context'));
   }
 
-  /** Remembers a guest's checkout, to recognize later that the cart was bought. */
-  opened({ id }: Checkout) {
+  /** Remembers a guest's checkout, unless it leaves lines out, to recognize later that the cart was bought. */
+  async opened(checkout: Checkout) {
+    const { id, line_item_ids } = checkout;
     const { guest } = this.cookies.read();
     if (this.customer || !guest || guest.checkouts?.includes(id)) return;
+    if (line_item_ids && leavesLines(checkout, (await this.readGuest(guest)).body)) return;
     this.cookies.update({ guest: { ...guest, checkouts: [...(guest.checkouts ?? []), id].slice(-maxCheckouts) } });
   }
 
@@ -118,6 +131,7 @@ export class Session {
    * in the cookie, and each request repeats the merge, which is idempotent.
    */
   async merge(): Promise<{ id: string; into: string; snapshot: Snapshot; report: MergeReport } | undefined> {
+    await this.#prepare();
     const { guest } = this.cookies.read();
     if (!guest) return undefined;
     // A bought cart still has the buyer's email and addresses, and the customer may be someone else.
@@ -137,6 +151,17 @@ export class Session {
     }
   }
 
+  /** Makes sure that the cookies name at most one guest cart, and that it has this currency. */
+  #prepare() {
+    const run = async () => {
+      const unverified = this.cookies.guestOfUnknownCurrency();
+      const reply = unverified && (await unlessGone(this.readGuest(unverified)));
+      if (reply) this.cookies.recordCurrency(reply.body.currency);
+      await combineDuplicates(this);
+    };
+    return (this.#prepared ??= run());
+  }
+
   /** Is like `merge`, but leaves the guest cart alone if cartd rejects the merge, as for carts far over the limits. */
   #mergeIfPossible() {
     return this.merge().catch((error) => {
@@ -150,11 +175,11 @@ export class Session {
    * email and addresses, and the computer may be shared.
    */
   async #loadGuest(): Promise<{ snapshot?: Snapshot; bought?: GuestKey }> {
+    await this.#prepare();
     const { guest } = this.cookies.read();
     if (!guest) return {};
     const { id, token, checkouts = [] } = guest;
-    const reply = await unlessGone(withContext(this.cookies.context(id), (context) =>
-      this.call<Cart>('GET', `/carts/${segment(id)}`, { ...asGuest(guest), 'Cart-Context': context })));
+    const reply = await unlessGone(this.readGuest(guest));
     if (!reply) return {};
     if (!reply.body.line_items.length && checkouts.length && (await this.#anyCompleted(guest, checkouts))) return { bought: { id, token } };
     return { snapshot: snapshotOf(reply) };

@@ -1,37 +1,14 @@
 // The calls that pages and actions make for the shopper of the present request.
-import { sendOpening } from '../opening.js';
-import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, Money, Quote, ServerSnapshot, Snapshot } from '../types.js';
-import type { HoldInput } from './endpoints.js';
-import { CartdError, cartdError } from './error.js';
+import { fieldOf, invalidForm, parseCartForm, type FormFields } from '../forms.js';
+import { findLine, lineNotFound, sameIds, selectedIds, selectionIgnored, selectLines, type LineChanges, type LineFilter } from '../lines.js';
+import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';
+import { checkout, type CheckoutOptions } from './checkout.js';
+import { headersOf, isForeignContext, type CommandOptions } from './context.js';
+import { CartdError, cartdError, shopperProblem } from './error.js';
+import { readForm } from './incoming.js';
 import { restore } from './reminders.js';
 import { snapshotOf, type Session } from './session.js';
-import { segment, type Call } from './transport.js';
-
-export interface CommandOptions {
-  /**
-   * The context of the cart that the shopper saw, from a hidden form field. A command then leaves alone any units that
-   * were added since. The default is the cart as it is now.
-   */
-  context?: string;
-  /** Makes a command count once even if the shopper submits it twice. By default, each call has a new key. */
-  idempotencyKey?: string;
-}
-
-export interface CheckoutOptions extends CommandOptions {
-  /** The total that the shopper saw. A number is in minor units. If cartd has a quote endpoint, set this or `quoteId`. */
-  expectedTotal?: Money | number;
-  /**
-   * The `id` of the quote that the shopper saw, which also covers the email, both addresses and the shipping option. An
-   * empty value is ignored. Set `expectedTotal` too: a node of an older release checks only that.
-   */
-  quoteId?: string | null;
-  /**
-   * Holds in addition to those of the catalog and the quote endpoint. They are sent with the shop's rights, so never take
-   * them from a form. They require `expectedTotal` or `quoteId`, and exclude `context`: the checkout is for the cart as it
-   * is now. A browser can open a checkout through `routes` without them.
-   */
-  holds?: HoldInput[];
-}
+import { segment, strict } from './transport.js';
 
 export interface QuotedSnapshot extends Snapshot {
   quote: Quote;
@@ -47,10 +24,12 @@ export interface Shopper {
   get(): Promise<Snapshot | undefined>;
   /**
    * Returns the state that `<CartProvider initial>` takes. If cartd is down, it sets `unavailable` instead of throwing, so
-   * that the page still renders. The quote is left out if it does not arrive within the timeout.
+   * that the page still renders. The quote is left out if there is nothing to buy, or if it does not arrive in time.
    */
   snapshot(options?: { quote?: boolean }): Promise<ServerSnapshot>;
   /** Brings prices up to date, and returns the cart with its totals and messages. */
+  quote(options?: Pick<CheckoutOptions, 'lineItemIds'>): Promise<QuotedSnapshot | undefined>;
+  // This overload lets `quote` be a callback that is given other arguments.
   quote(): Promise<QuotedSnapshot | undefined>;
 
   add(item: Pick<LineItemAdd, 'sku' | 'options' | 'quantity' | 'metadata'>, options?: CommandOptions): Promise<Snapshot>;
@@ -63,8 +42,18 @@ export interface Shopper {
   removeCode(code: string, options?: CommandOptions): Promise<Snapshot>;
   /** Changes the note, email, addresses, shipping option or metadata. `null` deletes a field. */
   update(changes: CartPatch, options?: CommandOptions): Promise<Snapshot>;
+  /** Changes the metadata of a line. */
+  updateLine(line: Line, changes: LineChanges, options?: CommandOptions): Promise<Snapshot>;
+  /**
+   * Runs the command that a form describes. It returns a `problem` instead of throwing a `CartdError`. Given a request, it
+   * also rejects a post from another site.
+   */
+  submit(form: Request | FormFields): Promise<{ problem?: Problem & { status: number } }>;
 
-  /** Opens a checkout. If the cart or its quote is not what the shopper saw, it throws `checkout-conflict`. */
+  /**
+   * Opens a checkout. If the cart or its quote is not what the shopper saw, it throws `checkout-conflict`. Repeating the
+   * call after the payment returns the completed checkout.
+   */
   checkout(options?: CheckoutOptions): Promise<Checkout>;
   /** Returns a checkout, or undefined if it is not this shopper's. */
   readCheckout(id: string): Promise<Checkout | undefined>;
@@ -89,18 +78,34 @@ export function serverSnapshot({ currency, customer }: Session, snapshot?: Snaps
   return { currency, customer: customer ?? null, cart: null, context: '', ...snapshot };
 }
 
-export function createShopper(open: OpenSession, onError: (error: unknown) => void): Shopper {
-  const command = async (method: string, path: string, body?: object, options: CommandOptions = {}) => {
+interface Write {
+  method: string;
+  /** The path below the cart's. */
+  path: string | ((cart: Cart) => string);
+  body?: object;
+  /** Whether it can remove units, and so must not reach a cart that the shopper has not seen. */
+  removes?: boolean;
+}
+
+export function createShopper(open: OpenSession, onError: (error: unknown) => void, select?: LineFilter): Shopper {
+  const command = async ({ method, path, body, removes }: Write, options: CommandOptions = {}) => {
     const session = await open('write');
-    const { cart, context } = await session.ensure();
-    const reply = await session.call<Cart | { cart: Cart }>(method, `/carts/${cart.id}${path}`, headersOf(session, context, options), body);
+    const { cart, context } = await session.ensure(options.idempotencyKey);
+    const fullPath = `/carts/${cart.id}${typeof path === 'string' ? path : path(cart)}`;
+    const send = (given: CommandOptions) => session.call<Cart | { cart: Cart }>(method, fullPath, headersOf(session, context, given), body);
+    const reply = await send(options).catch((error) => {
+      if (!isForeignContext(error)) throw error;
+      if (removes) throw cartdError(409, '/problems/cart-replaced', 'The cart has changed. Check it and try again.', { cart });
+      return send({ ...options, context });
+    });
     session.wrote(reply.response);
     return snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body });
   };
-  const operate = (operation: object, options?: CommandOptions) => command('POST', '/operations', { operations: [operation] }, options);
+  const operate = (operation: Record<string, unknown>, options?: CommandOptions) =>
+    command({ method: 'POST', path: '/operations', body: { operations: [operation] }, removes: operation.type !== 'add' }, options);
   const codePath = (code: string) => `/discount-codes/${segment(code)}`;
 
-  return {
+  const shopper: Shopper = {
     get: async () => (await open('read')).load(),
 
     async snapshot(options) {
@@ -108,7 +113,10 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
       let snapshot: Snapshot | undefined;
       try {
         snapshot = await session.load();
-        return serverSnapshot(session, snapshot && options?.quote ? await quote(session, snapshot) : snapshot);
+        if (snapshot && options?.quote && selectLines(snapshot.cart, select).length) {
+          snapshot = await quote(session, snapshot, selectedIds(snapshot.cart, select));
+        }
+        return serverSnapshot(session, snapshot);
       } catch (error) {
         if (!(error instanceof CartdError)) throw error;
         onError(error);
@@ -116,10 +124,10 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
       }
     },
 
-    async quote() {
+    async quote(options?: Pick<CheckoutOptions, 'lineItemIds'>) {
       // The read comes first and has the shorter timeout, so that a page does not wait long while cartd is down.
       const snapshot = await (await open('read')).load();
-      return snapshot && quote(await open('write'), snapshot);
+      return snapshot && quote(await open('write'), snapshot, options?.lineItemIds ?? selectedIds(snapshot.cart, select));
     },
 
     add: ({ sku, options, quantity, metadata }, more) => operate({ type: 'add', sku, options, quantity: strict(quantity), metadata }, more),
@@ -127,26 +135,27 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     decrement: ({ sku, options }, quantity, more) => operate({ type: 'decrement', sku, options, quantity: strict(quantity) }, more),
     remove: ({ sku, options }, more) => operate({ type: 'remove', sku, options }, more),
     clear: (options) => operate({ type: 'clear' }, options),
-    applyCode: async (code, options) => command('PUT', codePath(code), undefined, options),
-    removeCode: async (code, options) => command('DELETE', codePath(code), undefined, options),
-    update: (changes, options) => command('PATCH', '', changes, options),
+    applyCode: async (code, options) => command({ method: 'PUT', path: codePath(code) }, options),
+    removeCode: async (code, options) => command({ method: 'DELETE', path: codePath(code) }, options),
+    update: (changes, options) => command({ method: 'PATCH', path: '', body: changes }, options),
+    updateLine: (line, { metadata }, options) => command({ method: 'PATCH', path: (cart) => linePath(cart, line), body: { metadata } }, options),
 
-    async checkout({ expectedTotal, quoteId, holds, ...options } = {}) {
-      // cartd trusts the shop's context and lets it omit the total, but these values come from a form.
-      const hasExpectation = Boolean(quoteId) || (expectedTotal ?? null) !== null;
-      if (holds?.length && options.context) throw new TypeError('checkout: `holds` cannot be combined with `context`');
-      if (holds?.length && !hasExpectation) throw new TypeError('checkout: `holds` requires `expectedTotal` or `quoteId`');
-      const session = await open('write');
-      const snapshot = await session.load();
-      if (!snapshot) throw cartdError(404, '/problems/cart-not-found', 'The cart is empty.');
-      const expected_total = typeof expectedTotal === 'number' ? { amount: strict(expectedTotal) as number, currency: session.currency } : expectedTotal;
-      const headers = headersOf(session, snapshot.context, options);
-      const path = `/carts/${snapshot.cart.id}/checkout`;
-      const { body } = await sendOpening({ quote_id: quoteId || undefined, expected_total }, (opening) =>
-        (holds?.length ? openWithHolds(session, path, headers, { ...opening, holds }) : session.call<Checkout>('POST', path, headers, opening)));
-      session.opened(body);
-      return body;
+    async submit(source) {
+      try {
+        const form = 'getAll' in source ? source : await readForm(source);
+        const parsed = parseCartForm(form);
+        if (!parsed) return { problem: invalidForm };
+        const options = { context: fieldOf(form, 'context'), idempotencyKey: fieldOf(form, 'idempotency_key') };
+        await Reflect.apply(shopper[parsed.name], shopper, [...parsed.args, options]);
+        return {};
+      } catch (error) {
+        if (!(error instanceof CartdError)) throw error;
+        if (error.unavailable || error.problem.status === 401) onError(error);
+        return { problem: shopperProblem(error) };
+      }
     },
+
+    checkout: async (options = {}) => checkout(await open('write'), options, select),
     readCheckout: async (id) => (await open('read')).callCheckout('GET', id),
     cancelCheckout: async (id) => (await open('write')).callCheckout('POST', id, '/cancel'),
 
@@ -158,28 +167,18 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     logOut: async () => (await open('write')).cookies.clear(),
     restore: async (code) => restore(await open('write'), code),
   };
+  return shopper;
 }
 
-/**
- * Opens a checkout with the shop's rights, which holds require, so the caller must have loaded the cart as the shopper. It
- * returns the checkout as the shopper sees it, because the opening's response has the holds and the private metadata.
- */
-async function openWithHolds(session: Session, path: string, headers: Call['headers'], body: object) {
-  const opened = await session.transport.call<Checkout>({ method: 'POST', path, headers, body, asShop: true, deadline: session.deadline });
-  return session.call<Checkout>('GET', `/checkouts/${opened.body.id}`, session.credentials);
+function linePath(cart: Cart, line: Line): string {
+  const found = findLine(cart, line);
+  if (!found) throw new CartdError(lineNotFound);
+  return `/line-items/${found.id}`;
 }
 
-async function quote(session: Session, { cart: { id }, context }: Snapshot): Promise<QuotedSnapshot> {
-  const reply = await session.call<Cart & { quote: Quote }>('POST', `/carts/${id}/quote`, headersOf(session, context));
+async function quote(session: Session, { cart: { id }, context }: Snapshot, ids?: string[]): Promise<QuotedSnapshot> {
+  const reply = await session.call<Cart & { quote: Quote }>('POST', `/carts/${id}/quote`, headersOf(session, context), ids && { line_item_ids: ids });
   const { quote, ...cart } = reply.body;
+  if (!sameIds(ids, quote.line_item_ids)) throw new CartdError(selectionIgnored);
   return { ...snapshotOf(reply), cart, quote };
 }
-
-/** Returns the headers of a request for the shopper's cart. The options may come from a form, so they are checked. */
-function headersOf(session: Session, latest: string, { context, idempotencyKey }: CommandOptions = {}) {
-  if (!/^[!-~]*$/.test(`${context ?? ''}${idempotencyKey ?? ''}`)) throw cartdError(400, '/problems/malformed-request', 'The context or idempotency key is malformed.');
-  return { ...session.credentials, 'Cart-Context': context || latest, 'Idempotency-Key': idempotencyKey };
-}
-
-/** Turns NaN and Infinity into strings, which cartd rejects. JSON would turn them into null, which means "omitted". */
-const strict = (value?: number | null) => (typeof value === 'number' && !Number.isFinite(value) ? `${value}` : value);

@@ -1,7 +1,7 @@
 // Requests to cartd, with deadlines, retries and failover between nodes.
 import { backoff, retryAfterOf } from '../request.js';
 import type { Fetch } from '../types.js';
-import { CartdError } from './error.js';
+import { CartdError, cartUnavailable } from './error.js';
 
 /** The time limit of one call, which may make several requests. */
 export class Deadline {
@@ -105,7 +105,7 @@ export class Transport {
       await new Promise((resolve) => setTimeout(resolve, delay));
     }
     if (last) return last;
-    throw new CartdError({ type: '/problems/cart-unavailable', status: 503, detail: 'The cart is unavailable. Try again in a moment.' }, { cause });
+    throw new CartdError({ ...cartUnavailable }, { cause });
   }
 
   /** Builds the request once, so that all attempts have the same idempotency key. */
@@ -153,3 +153,6 @@ export function segment(value: string) {
   if (typeof value === 'string' && !/^\.{0,2}$/.test(value) && !/\p{Surrogate}/u.test(value)) return encodeURIComponent(value);
   throw new CartdError({ type: '/problems/validation-failed', status: 422, detail: `${JSON.stringify(value)} is not a valid id or code.` });
 }
+
+/** Turns NaN and Infinity into strings, which cartd rejects. JSON would turn them into null, which means "omitted". */
+export const strict = (value?: number | null) => (typeof value === 'number' && !Number.isFinite(value) ? `${value}` : value);

@@ -1,13 +1,19 @@
-// Adapts a client to React's external stores. Creating a store has no side effects, so it is safe on the server and in
-// renders that React discards. The client is open only while the provider is mounted.
-import { overlay } from '../overlay.js';
-import { closed, errorOf } from '../request.js';
-import { keepQuoted, openCart, type QuoteStatus, type Quoting, type ShopClient, type ShopOptions } from '../shop.js';
-import type { Command, CurrentCart, Money, Problem, Quote, QuoteMessage, ServerSnapshot } from '../types.js';
+// The state and actions behind `useCart` and `createCartStore`. Creating a store has no side effects, so it is safe on
+// the server and in renders that React discards.
+import { invalidForm, parseCartForm, type FormFields } from './forms.js';
+import { quotedLines, sameIds, selectedIds, selectLines, type LineFilter, type QuotedLine } from './lines.js';
+import { overlay } from './overlay.js';
+import { closed, errorOf } from './request.js';
+import { keepQuoted, openCart, type QuoteOptions, type QuoteStatus, type Quoting, type ShopClient, type ShopOptions } from './shop.js';
+import type { Command, CurrentCart, Money, Preview, Problem, Quote, QuoteMessage, ServerSnapshot } from './types.js';
 
 export interface CartState {
   /** The cart with pending commands applied. It is empty and has no `id` until a cart exists. */
   cart: CurrentCart;
+  /** The lines that `select` chooses, at the prices of `quote` if there is one. */
+  lines: QuotedLine[];
+  /** The sum of `lines`. */
+  subtotal: Money;
   /** The `Cart-Context` of the last response. */
   context: string;
   /** The last quote, as long as it belongs to `cart`. */
@@ -28,28 +34,54 @@ export interface CartState {
   ready: boolean;
 }
 
-const commands = ['add', 'set', 'decrement', 'remove', 'clear', 'applyCode', 'removeCode', 'update'] as const;
+const commands = ['add', 'set', 'decrement', 'remove', 'clear', 'applyCode', 'removeCode', 'update', 'updateLine'] as const;
 const calls = ['discard', 'refresh', 'logIn', 'checkout', 'readCheckout', 'cancelCheckout'] as const;
 
 export interface CartActions extends Pick<ShopClient, (typeof commands | typeof calls)[number]> {
   /** Requests a quote now. It resolves with undefined if that fails or the cart has changed meanwhile. */
+  requestQuote(options?: QuoteOptions): Promise<Quote | undefined>;
+  // This overload lets `requestQuote` be an event listener.
   requestQuote(): Promise<Quote | undefined>;
+  /**
+   * Runs the command that a form describes. As a listener for `submit`, it keeps the browser from posting the form. It
+   * never rejects, and the `problem` is also the state's `error`.
+   */
+  submit(form: FormEvent | FormFields, options?: { preview?: Preview }): Promise<{ problem?: Problem }>;
 }
+
+/** A `submit` event of the DOM or of React. */
+type FormEvent = Event | { nativeEvent: Event; preventDefault(): void };
 
 export interface StoreOptions extends Omit<ShopOptions, 'lazy'> {
   /** Whether to request a quote after each change of the cart's contents. Defaults to true. */
   quotes?: boolean;
 }
 
-const quoteFields = (quote?: Quote) => ({ quote, total: quote?.total ?? undefined, messages: quote?.messages ?? [] });
+/** Returns the part of the state that follows from a cart and its quote. */
+function cartFields(cart: CurrentCart, quote?: Quote, select?: LineFilter) {
+  const lines = quotedLines({ line_items: selectLines(cart, select) }, quote);
+  const amount = lines.reduce((sum, line) => sum + (line.subtotal?.amount ?? 0), 0);
+  const quoteStatus: QuoteStatus = !lines.length ? 'empty' : quote ? 'current' : 'outdated';
+  return { cart, lines, subtotal: { amount, currency: cart.currency }, quote, quoteStatus, total: quote?.total ?? undefined, messages: quote?.messages ?? [] };
+}
 
-function initialState({ initial, currency = initial?.currency, quotes = true }: StoreOptions): CartState {
+/** Cancels a form's submission, and returns its fields, including the button that was pressed. */
+function intercept(event: FormEvent): FormData {
+  event.preventDefault();
+  const { target, submitter } = ('nativeEvent' in event ? event.nativeEvent : event) as SubmitEvent;
+  return new FormData(target as HTMLFormElement, submitter);
+}
+
+const problemOf = (error: unknown): Problem => (error as { problem?: Problem }).problem ?? { detail: `${error}` };
+
+function initialState({ initial, currency = initial?.currency, quotes = true, select }: StoreOptions): CartState {
   const cart = overlay(initial?.cart ?? { currency }, []);
+  const quoteFits = sameIds(initial?.quote?.line_item_ids, selectedIds(cart, select));
+  const fields = cartFields(cart, quoteFits ? initial?.quote : undefined, select);
   return {
-    cart,
+    ...fields,
     context: initial?.context ?? '',
-    ...quoteFields(initial?.quote),
-    quoteStatus: !cart.line_items.length ? 'empty' : initial?.quote ? 'current' : quotes ? 'loading' : 'outdated',
+    quoteStatus: quotes && fields.quoteStatus === 'outdated' ? 'loading' : fields.quoteStatus,
     pending: [],
     retrying: false,
     unavailable: !!initial?.unavailable,
@@ -85,13 +117,30 @@ export class CartStore {
         return promise;
       }, isCommand ? { error: undefined } : undefined);
       if (isCommand || name === 'refresh') result.catch(() => {}); // The page may show `error` instead of awaiting the promise.
+      if (name === 'updateLine') result.catch((error) => this.#set({ error: problemOf(error) })); // It dispatches no `refused`.
       return result;
     }];
     this.actions = {
       ...Object.fromEntries([...commands.map((name) => action(name, true)), ...calls.map((name) => action(name, false))]),
-      requestQuote: () => this.#use(({ client, quoting }) => quoting?.request() ?? client.quote()).catch(() => undefined),
+      requestQuote: (lines?: QuoteOptions) =>
+        this.#use(({ client, quoting }) => (quoting && !lines?.line_item_ids ? quoting.request() : client.quote(lines))).catch(() => undefined),
+      submit: this.#submit,
     };
   }
+
+  #submit: CartActions['submit'] = async (form, options) => {
+    const command = parseCartForm('getAll' in form ? form : intercept(form));
+    if (!command) {
+      this.#set({ error: invalidForm });
+      return { problem: invalidForm };
+    }
+    try {
+      await Reflect.apply(this.actions[command.name], undefined, [...command.args, options]);
+      return {};
+    } catch (error) {
+      return { problem: problemOf(error) };
+    }
+  };
 
   subscribe = (listener: () => void) => {
     this.#listeners.add(listener);
@@ -103,20 +152,27 @@ export class CartStore {
   /** Returns the state that the server rendered, which a component needs even if it hydrates late. */
   getServerSnapshot = () => this.#initial;
 
+  /** Opens the client, unless it is open or has been closed. */
+  connect() {
+    this.#use(() => {}).catch(() => {});
+  }
+
   /** Opens the client, and returns a function that closes it. */
   mount() {
     clearTimeout(this.#closing);
     this.#unmounted = false;
-    this.#use(() => {}).catch(() => {});
+    this.connect();
     // StrictMode unmounts and mounts again at once. Closing later keeps one client, and the promises of its commands.
-    return () => void (this.#closing = setTimeout(() => this.#close()));
+    return () => void (this.#closing = setTimeout(() => this.close()));
   }
 
-  /** Takes the provider's latest props, and passes a new `initial` on to the client. */
+  /** Takes the latest options, and passes a new `select` or `initial` on to the client. */
   setOptions(options: StoreOptions) {
     const snapshot = options.initial;
+    const isNew = snapshot !== this.#options.initial;
     this.#options = options;
-    if (!snapshot || snapshot === this.#snapshot) return;
+    this.#connection?.then(({ client }) => client.select(options.select), () => {});
+    if (!snapshot || !isNew) return;
     this.#use(async ({ client }) => {
       if (JSON.stringify(snapshot) === JSON.stringify(this.#snapshot)) return;
       this.#snapshot = snapshot;
@@ -131,7 +187,7 @@ export class CartStore {
     if (this.#unmounted) throw errorOf(closed);
     const connection = await (this.#connection ??= this.#open().catch((error) => {
       this.#connection = undefined;
-      this.#set({ error: error.problem ?? { detail: `${error}` } });
+      this.#set({ error: problemOf(error) });
       throw error;
     }));
     if (changes) this.#set(changes);
@@ -158,7 +214,7 @@ export class CartStore {
     return connection;
   }
 
-  #close() {
+  close() {
     this.#unmounted = true;
     this.#connection?.then(({ client, quoting }) => {
       quoting?.stop();
@@ -169,11 +225,11 @@ export class CartStore {
 
   #show({ client: { current, context, currentQuote, pending, retrying }, quoting }: Connection) {
     const recovered = this.#state.retrying && !retrying;
+    const fields = cartFields(current, currentQuote, this.#options.select);
     this.#set({
-      cart: current,
+      ...fields,
       context,
-      ...quoteFields(currentQuote),
-      quoteStatus: quoting?.status ?? (!current.line_items.length ? 'empty' : currentQuote ? 'current' : 'outdated'),
+      quoteStatus: quoting?.status ?? fields.quoteStatus,
       pending,
       retrying,
       unavailable: this.#state.unavailable && !recovered,

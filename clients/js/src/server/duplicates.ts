@@ -1,0 +1,49 @@
+// Combines the carts that a new visitor's concurrent requests have created.
+//
+// Requests without cookies cannot be told from those of different visitors, so each creates a cart, and records it in a
+// cookie with a name of its own. A later request sees all of these, and moves their contents into the first cart.
+import type { Cart } from '../types.js';
+import { asGuest, type CreatedCart } from './cookies.js';
+import { isRejection, unlessGone } from './error.js';
+import type { Session } from './session.js';
+import { segment } from './transport.js';
+
+/** Limits the work that one request's cookies can cause. Further carts are left for the next request. */
+const maxDuplicates = 16;
+
+type Write = [method: string, path: string, body?: object];
+
+/** Returns the writes that add a cart's contents to another cart. */
+function writesOf({ line_items, discount_codes, email, note, metadata, shipping_address, billing_address, shipping_option }: Cart): Write[] {
+  const writes = line_items.map((line): Write => ['POST', '/line-items', { sku: line.sku, options: line.options, quantity: line.quantity, metadata: line.metadata }]);
+  for (const code of discount_codes) writes.push(['PUT', `/discount-codes/${segment(code)}`]);
+  const fields = Object.entries({ email, note, shipping_address, billing_address, shipping_option }).filter(([, value]) => value);
+  if (fields.length || Object.keys(metadata).length) writes.push(['PATCH', '', { ...Object.fromEntries(fields), metadata }]);
+  return writes;
+}
+
+/** Moves a cart's contents. The idempotency keys make it safe to repeat, also concurrently. */
+async function move(session: Session, from: CreatedCart, to: CreatedCart): Promise<void> {
+  const { body: cart } = await session.readGuest(from);
+  const submittedTwice = from.origin === to.origin;
+  const writes = submittedTwice ? [] : writesOf(cart);
+  for (const [index, [method, path, body]] of writes.entries()) {
+    try {
+      const { response } = await session.call(method, `/carts/${to.id}${path}`, { ...asGuest(to), 'Idempotency-Key': `${from.origin}.${index}` }, body);
+      session.cookies.saveContext(to.id, response.headers.get('Cart-Context'));
+    } catch (error) {
+      // One cart would have rejected this command too, as when the two together exceed the stock.
+      const breaksRule = isRejection(error) && error.problem.status === 422;
+      if (!breaksRule) throw error;
+    }
+  }
+  await session.call('DELETE', `/carts/${from.id}`, asGuest(from));
+}
+
+export async function combineDuplicates(session: Session): Promise<void> {
+  const [first, ...duplicates] = session.cookies.created();
+  for (const duplicate of duplicates.slice(0, maxDuplicates)) {
+    await unlessGone(move(session, duplicate, first));
+    session.cookies.forgetDuplicate(duplicate.id);
+  }
+}

@@ -1,0 +1,40 @@
+// Access to the cookies of one request, in any framework.
+import { parse, serialize } from 'cookie';
+
+export interface CookieAttributes {
+  path: string;
+  domain?: string;
+  maxAge: number;
+  httpOnly: boolean;
+  secure: boolean;
+  sameSite: 'lax' | 'strict' | 'none';
+}
+
+/** The cookies of one request. Next.js's `cookies()` and SvelteKit's `event.cookies` fit. `set` may throw. */
+export interface CookieJar {
+  get(name: string): string | { value: string } | undefined;
+  set(name: string, value: string, attributes: CookieAttributes): unknown;
+  /** Returns an array of `{ name }` in the request's order. Without it, a visitor's concurrent first commands can be lost. */
+  getAll?(): unknown;
+}
+
+/** Returns a jar that reads the cookies of `request` and appends changes to `responseHeaders`, or is read-only. */
+export function jarOf(request: Request, responseHeaders?: Headers): CookieJar {
+  const values = parse(request.headers.get('Cookie') ?? '');
+  return {
+    get: (name) => values[name],
+    getAll: () => Object.keys(values).map((name) => ({ name })),
+    set(name, value, attributes) {
+      if (!responseHeaders) throw new TypeError('no response headers were passed to carts.for');
+      responseHeaders.append('Set-Cookie', serialize(name, value, attributes));
+      values[name] = value;
+    },
+  };
+}
+
+/** Makes a change that a later request can repeat, unless cookies are read-only, as they are while a page renders. */
+export function ifWritable(change: () => void) {
+  try {
+    change();
+  } catch {}
+}

@@ -1,0 +1,166 @@
+// Tests purchases of some lines, and a quote's own prices, in the browser client, the store and the server handler.
+import assert from 'node:assert/strict';
+import { after, describe, test } from 'node:test';
+import { quantities, until } from './harness.js';
+import { longTimeouts, startShop } from './server-harness.js';
+import { euros, hasProblem, installed } from './shop-harness.js';
+
+const { openCart } = await installed('cartd-client/shop');
+const { createCartStore } = await installed('cartd-client/store');
+const { notSavedForLater, savedForLater } = await installed('cartd-client/ui');
+const shop = await startShop(...longTimeouts);
+after(() => shop.stop());
+
+const [mug, tea] = [{ sku: 'MUG' }, { sku: 'TEA' }];
+const complete = ({ id }) => shop.asShop('POST', `/checkouts/${id}/complete`, {});
+const idOf = (cart, { sku }) => cart.line_items.find((line) => line.sku === sku).id;
+
+/** Sends a request as a node that ignores the selection would see it. */
+const withoutSelection = (url, init) => fetch(url, { ...init, body: init.body && JSON.stringify({ ...JSON.parse(init.body), line_item_ids: undefined }) });
+
+describe('the browser client', () => {
+  async function open(t, options) {
+    const cart = await openCart({ url: shop.url, currency: 'EUR', lazy: true, ...options });
+    t.after(cart.close);
+    await Promise.all([cart.add(mug), cart.add(tea)]);
+    return { cart, onlyTea: { line_item_ids: [idOf(cart.current, tea)] } };
+  }
+
+  async function buy(cart, lines) {
+    await cart.quote(lines);
+    const checkout = await cart.checkout(lines);
+    await complete(checkout);
+    await cart.readCheckout(checkout.id);
+    await cart.refresh();
+    return checkout;
+  }
+
+  test('buys one line, and keeps the quote of the whole cart meanwhile', async (t) => {
+    const { cart, onlyTea } = await open(t);
+    const [whole, part] = await Promise.all([cart.quote(), cart.quote(onlyTea)]);
+    assert.deepEqual([whole.total, part.total, cart.currentQuote], [euros(2500), euros(1100), whole]);
+    assert.deepEqual(quantities(await cart.checkout(onlyTea)), { TEA: 1 });
+    assert.deepEqual(quantities(await cart.checkout()), { MUG: 1, TEA: 1 });
+  });
+
+  test('never takes an empty or ignored selection for all lines', async (t) => {
+    const expected_total = euros(2500);
+    const { cart: none } = await open(t, { select: () => false });
+    await assert.rejects(none.quote(), hasProblem('validation-failed'));
+    await assert.rejects(none.checkout({ expected_total }), hasProblem('validation-failed'));
+
+    const { cart, onlyTea } = await open(t, { fetch: withoutSelection });
+    await assert.rejects(cart.quote(onlyTea), hasProblem('upgrade-pending'));
+    await assert.rejects(cart.checkout({ ...onlyTea, expected_total }), hasProblem('upgrade-pending'));
+  });
+
+  test('does not open a checkout for lines other than those of the quote on the page', async (t) => {
+    const { cart } = await open(t, { select: notSavedForLater });
+    await cart.quote();
+    await cart.updateLine(mug, savedForLater(true));
+    await assert.rejects(cart.checkout(), hasProblem('checkout-conflict'));
+    assert.deepEqual(cart.currentQuote.total, euros(1100));
+    assert.deepEqual(quantities(await cart.checkout()), { TEA: 1 });
+  });
+
+  test('moves a guest to a new cart only if the purchase emptied the old one', async (t) => {
+    const { cart, onlyTea } = await open(t);
+    const first = await buy(cart, onlyTea);
+    assert.deepEqual(quantities(cart.current), { MUG: 1 });
+    await cart.clear();
+    await cart.readCheckout(first.id);
+    await cart.refresh();
+    assert.equal((await cart.add(tea)).id, first.cart_id);
+    await buy(cart, onlyTea);
+    await until(() => !cart.key);
+    assert.equal((await cart.readCheckout(first.id)).state, 'completed');
+  });
+});
+
+describe('the store', () => {
+  test("shows the selected lines at the quote's prices", async (t) => {
+    const store = createCartStore({ url: shop.url, currency: 'EUR', select: notSavedForLater });
+    t.after(store.close);
+    let state;
+    store.subscribe((next) => (state = next));
+    assert.equal(state.quoteStatus, 'empty');
+
+    store.add(tea);
+    store.submit(new URLSearchParams('command=add&sku=MUG&quantity=2'));
+    store.update({ billing_address: { country: 'DE', tax_id: 'DE123456789' } });
+    await store.updateLine(tea, savedForLater(true));
+    await until(() => state.total?.amount === 700);
+    assert.deepEqual(state.lines.map(({ list_price, unit_price }) => [list_price, unit_price]), [[euros(1400), euros(100)]]);
+    assert.deepEqual([state.subtotal, state.cart.subtotal], [euros(200), euros(3400)]);
+    const checkout = await store.checkout();
+    assert.deepEqual([checkout.subtotal, checkout.billing_address.tax_id], [euros(200), 'DE123456789']);
+    assert.deepEqual((await store.requestQuote({ line_item_ids: [idOf(state.cart, tea)] })).total, euros(600));
+
+    store.select(() => false);
+    await until(() => state.quoteStatus === 'empty');
+    assert.equal(state.total, undefined);
+    store.select(undefined);
+    await until(() => state.total?.amount === 800);
+
+    const { problem } = await store.submit(new URLSearchParams('command=updateLine&sku=RARE&metadata.a=b'));
+    assert.deepEqual([problem.type, state.error], ['/problems/line-item-not-found', problem]);
+  });
+
+  test('renders a snapshot on the server without opening a client', async () => {
+    const { carts } = shop.browser();
+    await carts.add(mug);
+    const store = createCartStore({ url: '/cart', initial: await carts.snapshot({ quote: true }) });
+    const states = [];
+    store.subscribe(({ total, ready }) => states.push([total, ready]));
+    store.hydrate(await carts.snapshot());
+    await carts.get();
+    assert.deepEqual(states, [[euros(1900), false]]);
+  });
+});
+
+describe('the server handler', () => {
+  async function guest(options) {
+    const browser = shop.browser({ select: notSavedForLater, ...options });
+    await browser.carts.add(mug);
+    await browser.carts.add(tea);
+    return Object.assign(browser, await browser.carts.updateLine(mug, savedForLater(true)));
+  }
+
+  const throughRoutes = async (browser) => {
+    const opening = { line_item_ids: [idOf(browser.cart, tea)], expected_total: euros(1100) };
+    return (await browser.fetch('POST', `/v1/carts/${browser.cart.id}/checkout`, opening, { 'Cart-Context': browser.context })).json();
+  };
+
+  for (const [name, open] of [['a form', (browser) => browser.checkout()], ['the routes', throughRoutes]]) {
+    test(`keeps a guest's cart after a partial purchase through ${name}`, async () => {
+      const browser = await guest();
+      const { carts } = browser;
+      assert.deepEqual((await carts.snapshot({ quote: true })).quote.total, euros(1100));
+      await complete(await open(browser));
+      const { cart, quote } = await carts.snapshot({ quote: true });
+      assert.deepEqual([quantities(cart), quote], [{ MUG: 1 }, undefined]);
+      await carts.clear();
+      assert.equal((await carts.add({ ...mug, ...savedForLater(false) })).cart.id, browser.cart.id);
+      assert.deepEqual((await carts.quote()).quote.total, euros(1900));
+
+      await complete(await carts.checkout({ lineItemIds: [idOf(cart, mug)], expectedTotal: 1900 }));
+      assert.equal(await carts.get(), undefined);
+    });
+  }
+
+  test('never takes an empty or ignored selection for all lines', async () => {
+    const { carts } = await guest();
+    await assert.rejects(carts.quote({ lineItemIds: [] }), hasProblem('validation-failed'));
+    await assert.rejects(carts.checkout({ lineItemIds: [], expectedTotal: 2500 }), hasProblem('validation-failed'));
+
+    const { carts: older } = await guest({ fetch: withoutSelection });
+    await assert.rejects(older.quote(), hasProblem('upgrade-pending'));
+    await assert.rejects(older.checkout({ expectedTotal: 2500 }), hasProblem('upgrade-pending'));
+  });
+
+  test('keeps the selection when it retries an opening without the quote id', async () => {
+    const browser = await guest();
+    browser.intercept = ({ body }, send) => (body?.includes('quote_id') ? Response.json({ type: '/problems/upgrade-pending' }, { status: 503 }) : send());
+    assert.deepEqual(quantities(await browser.carts.checkout({ quoteId: 'id', expectedTotal: 1100 })), { TEA: 1 });
+  });
+});
