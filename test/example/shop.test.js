@@ -9,6 +9,7 @@ const press = (page, name) => page.getByRole('button', { name }).click();
 const follow = (page, name) => page.getByRole('link', { name }).click();
 const see = (page, text) => page.getByText(text).filter({ visible: true }).first().waitFor();
 const add = (page, title) => press(page, `Add to cart: ${title}`);
+const savedLines = (page) => page.getByRole('region', { name: 'Saved for later' });
 const badge = (page, count) => eventually(async () => assert.equal(await page.locator('.badge .count').textContent(), `${count}`));
 
 /** Waits until React handles the page's forms. */
@@ -64,6 +65,15 @@ async function logIn(page, name) {
   await page.getByLabel('Name').fill(name);
   await press(page, 'Log in');
   await page.getByRole('button', { name: 'Log out' }).waitFor();
+}
+
+/** Waits for the order on a page without JavaScript, which cannot update itself when the order has been saved. */
+async function reloadUntilOrdered(page) {
+  await page.waitForURL('/orders/*');
+  await eventually(async () => {
+    await page.reload();
+    assert.match(await page.innerText('main'), /Thank you!/);
+  });
 }
 
 /** The ids of the payments that earlier scenarios have accounted for. */
@@ -333,6 +343,48 @@ scenario('login on a second device', async (visit) => {
   await badge(laptop, 0);
 });
 
+scenario('a shopper saves a line for later, pays a quantity price, and finds the line on another device', async (visit) => {
+  const laptop = await visit();
+  await fill(laptop, mug, mug, mug, teapot);
+  await follow(laptop, 'Cart 4');
+  await press(laptop, `Save for later: ${teapot}`);
+  await see(savedLines(laptop), teapot);
+  await press(laptop, `One more: ${mug}`);
+  await see(laptop, '4 × €14.00 €11.90');
+  await look(laptop, 'saved-for-later', { fullPage: false });
+  await press(laptop, 'Close');
+  await logIn(laptop, 'Margaret');
+  await goToPayment(laptop);
+  await pay(laptop, 5250); // 4 × 11.90 + 4.90
+  const { line_items, adjustments } = await expectOrder(laptop, 5250);
+  assert.deepEqual(line_items.map(({ sku, quantity, unit_price }) => [sku, quantity, unit_price.amount]), [['MUG', 4, 1190]]);
+  assert.deepEqual([adjustments.at(-1).amount.amount, adjustments.at(-1).metadata], [838, { rate: '19' }]);
+  await saved(laptop, 0);
+
+  const phone = await visit(noScript);
+  await logIn(phone, 'Margaret');
+  await see(savedLines(phone), teapot);
+  await look(phone, 'only-saved');
+  await press(phone, `Move to cart: ${teapot}`);
+  for (const page of [phone, laptop]) await badge(page, 1);
+});
+
+scenario('a guest who submits the payment form again gets the order', async (visit) => {
+  const page = await visit(noScript);
+  await add(page, mug);
+  await follow(page, 'Check out');
+  await enterDelivery(page);
+  const second = await page.context().newPage();
+  await second.goto('/pay');
+  await pay(page, 1890);
+  await reloadUntilOrdered(page);
+  await expectOrder(page, 1890);
+  const payments = stripe.intents.size;
+  await pay(second, 1890);
+  await see(second, 'Thank you!');
+  assert.deepEqual([second.url(), stripe.intents.size], [page.url(), payments]);
+});
+
 scenario('logout on a shared browser', async (visit) => {
   const page = await visit();
   await fill(page, teapot);
@@ -404,11 +456,7 @@ scenario('the last unit and a single-use code are sold once', async (visit) => {
   await sendWebhook('checkout.expired', await readCheckout(abandoned.metadata.checkout_id));
   assert.equal(abandoned.status, 'canceled');
   await pay(buyer, 1090);
-  await buyer.waitForURL('/orders/*');
-  await eventually(async () => {
-    await buyer.reload(); // The page cannot update itself when the order has been saved.
-    assert.match(await buyer.innerText('main'), /Thank you!/);
-  });
+  await reloadUntilOrdered(buyer);
   const checkout = await expectOrder(buyer, 1090);
   await sendWebhook('checkout.completed', checkout); // A repeated event must not book the unit again.
   assert.match((await changeProduct('HONEY')).stdout, /stock: 0, booked: 1\b/);

@@ -1,11 +1,11 @@
 'use server';
 // Each action returns a message for the shopper, or redirects.
 import { CartdError } from 'cartd-client/server';
+import { describeProblem } from 'cartd-client/ui';
 import { revalidatePath } from 'next/cache';
 import { redirect } from 'next/navigation';
 import { endSession, startSession } from '@/lib/auth';
 import { carts } from '@/lib/carts';
-import { describeShortage, format, tooMany } from '@/lib/text';
 import { stripePayments } from '@/lib/stripe';
 
 type Message = string | undefined;
@@ -19,40 +19,16 @@ async function attempt(work: () => Promise<Message>) {
     return await work();
   } catch (error) {
     if (!(error instanceof CartdError)) throw error;
-    const { type, cart, quote, detail, max_quantity } = error.problem;
-    if (max_quantity !== undefined) return tooMany(max_quantity);
-    if (type === '/problems/checkout-conflict' && quote) {
-      // The stock already shows a sale once its order is saved. Until then, only the hold does.
-      const shortage = quote.messages.find(({ code }) => code === 'hold_unavailable' || code === 'quantity_unavailable');
-      if (shortage) return describeShortage({ available: shortage.max_quantity, ...shortage }, cart?.line_items ?? []);
-      const total = quote.total ? ` The total is ${format(quote.total)}.` : '';
-      return `Your order has changed, so we did not start this payment. Check the items and the address.${total}`;
-    }
-    return error.unavailable ? 'The cart is unavailable. Try again in a moment.' : detail;
+    return describeProblem(error.problem);
   }
 }
 
-/** Handles the cart's buttons if the browser has not run the page's JavaScript. */
+/** Handles the delivery form, and the cart's buttons if the browser has not run the page's JavaScript. */
 export async function changeCart(_: Message, form: FormData) {
-  return attempt(async () => {
-    const command = text(form, 'command');
-    const value = text(form, 'value');
-    const seen = { context: text(form, 'context') };
-    if (command === 'add') await carts.add({ sku: value });
-    if (command === 'decrement') await carts.decrement({ sku: value }, 1, seen);
-    if (command === 'remove') await carts.remove({ sku: value }, seen);
-    if (command === 'applyCode') await carts.applyCode(value);
-    if (command === 'removeCode') await carts.removeCode(value, seen);
-    redirect('/cart');
-  });
-}
-
-export async function saveDelivery(_: Message, form: FormData) {
-  return attempt(async () => {
-    const [name, line1, postal_code, city, country] = ['name', 'line1', 'postal_code', 'city', 'country'].map((field) => text(form, field));
-    await carts.update({ email: text(form, 'email'), shipping_address: { name, line1, postal_code, city, country }, shipping_option: text(form, 'shipping') });
-    redirect('/pay');
-  });
+  revalidatePath('/', 'layout');
+  const { problem } = await carts.submit(form);
+  if (problem) return describeProblem(problem);
+  redirect(form.has('shipping_option') ? '/pay' : '/cart');
 }
 
 export async function pay(_: Message, form: FormData) {
@@ -66,7 +42,7 @@ export async function pay(_: Message, form: FormData) {
       case 'unpaid':
         return 'The payment did not go through. Try again.';
       case 'unavailable':
-        return describeShortage(result.problem, checkout.line_items);
+        return describeProblem(result.problem, { lines: checkout.line_items });
       case 'action-required':
         redirect(result.url);
       case 'processing':

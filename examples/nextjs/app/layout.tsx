@@ -1,8 +1,8 @@
-import { CartProvider } from 'cartd-client/react';
 import Link from 'next/link';
 import type { ReactNode } from 'react';
 import { CartDrawer } from '@/components/cart-drawer';
 import { CartStatus } from '@/components/cart-status';
+import { ShopCart } from '@/components/shop-cart';
 import { currentCustomer } from '@/lib/auth';
 import { carts } from '@/lib/carts';
 import { logOut } from './actions';
@@ -17,7 +17,7 @@ export default async function Layout({ children }: { children: ReactNode }) {
   return (
     <html lang="en">
       <body>
-        <CartProvider url="/api/cart" initial={snapshot}>
+        <ShopCart initial={snapshot}>
           <header className="site">
             <nav>
               <Link href="/" className="brand">Leaf &amp; Kettle</Link>
@@ -35,7 +35,7 @@ export default async function Layout({ children }: { children: ReactNode }) {
           </header>
           <main>{children}</main>
           <footer>An example shop built on cartd. Nothing is shipped.</footer>
-        </CartProvider>
+        </ShopCart>
       </body>
     </html>
   );

@@ -1,5 +1,5 @@
+import { formatMoney } from 'cartd-client/ui';
 import { AddButton } from '@/components/cart-forms';
-import { format } from '@/lib/text';
 import { allProducts, imageOf } from '@/lib/products';
 
 export default function Products() {
@@ -7,7 +7,7 @@ export default function Products() {
     <>
       <section className="intro">
         <h1>Everything for a slow cup of tea</h1>
-        <p>Take 10% off with the code <strong>WELCOME10</strong>.</p>
+        <p>Take 10% off with the code <strong>WELCOME10</strong>. Buy four of anything, and each costs 15% less.</p>
       </section>
       <ul className="products">
         {allProducts().map((product) => (
@@ -17,7 +17,7 @@ export default function Products() {
             <h2>{product.title}</h2>
             <p className="muted">{product.description}</p>
             <div className="buy">
-              <strong>{format({ amount: product.price })}</strong>
+              <strong>{formatMoney({ amount: product.price, currency: 'EUR' })}</strong>
               {product.stock > 0 ? (
                 <AddButton sku={product.sku} preview={{ title: product.title, image_url: imageOf(product), unit_price: { amount: product.price, currency: 'EUR' } }} />
               ) : (

@@ -1,43 +1,58 @@
 'use client';
 import { useCart } from 'cartd-client/react';
+import { describeMessage, isSavedForLater, type QuotedLine } from 'cartd-client/ui';
 import Link from 'next/link';
-import { describe, format } from '@/lib/text';
 import { CartForm } from './cart-forms';
-import { Totals } from './receipt';
+import { Line, Totals } from './receipt';
 
 export function CartContents() {
-  const { cart, quote } = useCart();
-  if (!cart.line_items.length) return <EmptyCart />;
+  const { cart, lines } = useCart();
+  const saved = cart.line_items.filter(isSavedForLater);
   return (
     <>
-      <ul className="lines">
-        {cart.line_items.map(({ sku, title, image_url, quantity, subtotal }) => (
-          <li key={sku}>
-            <img src={image_url ?? undefined} alt="" />
-            <div>
-              <bdi>{title ?? sku}</bdi>
-              <div className="quantity">
-                <CartForm command="decrement" value={sku}><button className="round" aria-label={`One less: ${title}`}>−</button></CartForm>
-                <output aria-label={`Quantity: ${title}`}>{quantity}</output>
-                <CartForm command="add" value={sku}><button className="round" aria-label={`One more: ${title}`}>+</button></CartForm>
-                <CartForm command="remove" value={sku}><button className="link small" aria-label={`Remove ${title}`}>Remove</button></CartForm>
-              </div>
-            </div>
-            <span>{format(subtotal)}</span>
-          </li>
-        ))}
-      </ul>
-      <CartForm command="applyCode" className="code">
-        <input name="value" aria-label="Discount code" placeholder="Discount code" required maxLength={64} autoComplete="off" />
+      {lines.length ? <Order /> : <EmptyCart />}
+      {saved.length > 0 && <section className="stack" aria-label="Saved for later"><h2>Saved for later</h2><Lines lines={saved} saved /></section>}
+    </>
+  );
+}
+
+function Lines({ lines, saved }: { lines: QuotedLine[]; saved?: boolean }) {
+  const move = saved ? 'Move to cart' : 'Save for later';
+  return (
+    <ul className="lines">
+      {lines.map(({ sku, title, quantity }, i) => (
+        <Line key={sku} line={lines[i]}>
+          <div className="quantity">
+            <CartForm fields={{ command: 'decrement', sku }}><button className="round" aria-label={`One less: ${title}`}>−</button></CartForm>
+            <output aria-label={`Quantity: ${title}`}>{quantity}</output>
+            <CartForm fields={{ command: 'add', sku }}><button className="round" aria-label={`One more: ${title}`}>+</button></CartForm>
+            <CartForm fields={{ command: 'updateLine', sku, 'metadata.saved_for_later': `${!saved}` }} className="move">
+              <button className="link small" aria-label={`${move}: ${title}`}>{move}</button>
+            </CartForm>
+            <CartForm fields={{ command: 'remove', sku }}><button className="link small" aria-label={`Remove ${title}`}>Remove</button></CartForm>
+          </div>
+        </Line>
+      ))}
+    </ul>
+  );
+}
+
+function Order() {
+  const { cart, lines, subtotal, quote } = useCart();
+  return (
+    <>
+      <Lines lines={lines} />
+      <CartForm fields={{ command: 'applyCode' }} className="code">
+        <input name="code" aria-label="Discount code" placeholder="Discount code" required maxLength={64} autoComplete="off" />
         <button className="button secondary">Apply</button>
       </CartForm>
       {cart.discount_codes?.map((code) => (
-        <CartForm key={code} command="removeCode" value={code}>
+        <CartForm key={code} fields={{ command: 'removeCode', code }}>
           <button className="chip" aria-label={`Remove the code ${code}`}><bdi>{code}</bdi> ×</button>
         </CartForm>
       ))}
       <QuoteMessages />
-      <Totals subtotal={cart.subtotal} totals={quote} />
+      <Totals subtotal={subtotal} totals={quote} />
       <Link href="/checkout" className="button">Check out</Link>
     </>
   );
@@ -55,15 +70,11 @@ export function EmptyCart() {
 
 /** Shows changed prices, missing stock, invalid codes and problems with the delivery. */
 export function QuoteMessages() {
-  const { cart, messages, quoteStatus, requestQuote } = useCart();
-  const titleOf = (id?: string) => id && cart.line_items.find((line) => line.id === id)?.title;
+  const { lines, messages, quoteStatus, requestQuote } = useCart();
   return (
     <>
       {messages.filter(({ code }) => code !== 'delivery_missing').map((message, i) => (
-        <p key={i} className={`message ${message.severity}`}>
-          {titleOf(message.line_item_id) && <strong>{titleOf(message.line_item_id)}: </strong>}
-          {describe(message)}
-        </p>
+        <p key={i} className={`message ${message.severity}`}>{describeMessage(message, { lines })}</p>
       ))}
       {quoteStatus === 'outdated' && (
         <p className="message">Prices have changed. <button className="link" onClick={() => requestQuote()}>Update the total</button></p>

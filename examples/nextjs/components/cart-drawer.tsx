@@ -6,7 +6,8 @@ import { CartStatus } from './cart-status';
 
 /** The badge, which opens the cart in a drawer. Without JavaScript, it is a link to the cart page. */
 export function CartDrawer() {
-  const { cart, unavailable } = useCart();
+  const { lines, unavailable } = useCart();
+  const count = lines.reduce((sum, line) => sum + line.quantity, 0);
   const dialog = useRef<HTMLDialogElement>(null);
   const [open, setOpen] = useState(false);
 
@@ -24,7 +25,7 @@ export function CartDrawer() {
   return (
     <>
       <a href="/cart" className="button badge" onClick={show}>
-        Cart <span className="count">{unavailable && !cart.total_quantity ? '?' : cart.total_quantity}</span>
+        Cart <span className="count">{unavailable && !count ? '?' : count}</span>
       </a>
       <dialog ref={dialog} className="drawer" aria-label="Your cart" onClose={() => setOpen(false)} onClick={onClick}>
         <div>

@@ -6,8 +6,8 @@ import { Receipt } from './receipt';
 
 /** A form beside a summary of the cart. */
 export function CheckoutStep({ step, title, children }: { step: number; title: string; children: ReactNode }) {
-  const { cart, quote } = useCart();
-  if (!cart.line_items.length) return <section className="card narrow"><h1>{title}</h1><EmptyCart /></section>;
+  const { lines, subtotal, quote } = useCart();
+  if (!lines.length) return <section className="card narrow"><h1>{title}</h1><EmptyCart /></section>;
   return (
     <div className="columns">
       <section className="card">
@@ -18,7 +18,7 @@ export function CheckoutStep({ step, title, children }: { step: number; title: s
       <aside className="card">
         <h2>Your order</h2>
         <QuoteMessages />
-        <Receipt cart={cart} totals={quote} />
+        <Receipt lines={lines} subtotal={subtotal} totals={quote} />
       </aside>
     </div>
   );

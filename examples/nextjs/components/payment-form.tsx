@@ -1,8 +1,8 @@
 'use client';
 import { useCart } from 'cartd-client/react';
+import { formatMoney } from 'cartd-client/ui';
 import Link from 'next/link';
 import { pay } from '@/app/actions';
-import { format } from '@/lib/text';
 import { Form } from './form';
 import { Address } from './receipt';
 
@@ -21,7 +21,7 @@ export function PaymentForm() {
         {cart.shipping_address ? <Address of={cart} /> : <p>We need your address first.</p>}
         <Link href="/checkout">Edit</Link>
       </div>
-      <Form action={pay} button={`Pay ${format(total)}`} disabled={!total || messages.some(({ severity }) => severity === 'error')}>
+      <Form action={pay} button={`Pay ${formatMoney(total)}`} disabled={!total || messages.some(({ severity }) => severity === 'error')}>
         {/* cartd opens the checkout only for the items, the address and the total that are on screen. */}
         <input type="hidden" name="context" value={context} />
         <input type="hidden" name="quote" value={quote?.id ?? ''} />

@@ -1,37 +1,45 @@
 // Parts that look the same in a cart, a checkout and an order.
 import type { CurrentCart, Money, Quote } from 'cartd-client';
-import { format } from '@/lib/text';
+import { formatMoney, type QuotedLine } from 'cartd-client/ui';
+import type { ReactNode } from 'react';
 
 type Sums = Partial<Pick<Quote, 'adjustments' | 'total'>>;
 
 export function Totals({ subtotal, totals }: { subtotal: Money; totals?: Sums }) {
   const rows = (included: boolean) =>
     totals?.adjustments?.filter((adjustment) => Boolean(adjustment.included) === included).map(({ label, amount }) => (
-      <div key={label} className={included ? 'muted small' : undefined}><dt>{included && 'Includes '}{label}</dt><dd>{format(amount)}</dd></div>
+      <div key={label} className={included ? 'muted small' : undefined}><dt>{included && 'Includes '}{label}</dt><dd>{formatMoney(amount)}</dd></div>
     ));
   return (
     <dl className="totals">
-      <div><dt>Subtotal</dt><dd>{format(subtotal)}</dd></div>
+      <div><dt>Subtotal</dt><dd>{formatMoney(subtotal)}</dd></div>
       {rows(false)}
-      <div className="total"><dt>Total</dt><dd>{format(totals?.total)}</dd></div>
+      <div className="total"><dt>Total</dt><dd>{formatMoney(totals?.total)}</dd></div>
       {rows(true)}
     </dl>
   );
 }
 
-export function Receipt({ cart, totals }: { cart: Pick<CurrentCart, 'line_items' | 'subtotal'>; totals?: Sums }) {
+export function Line({ line, children }: { line: QuotedLine; children?: ReactNode }) {
+  const { sku, title, image_url, quantity, list_price, unit_price, subtotal } = line;
+  return (
+    <li>
+      <img src={image_url ?? undefined} alt="" />
+      <div>
+        <bdi>{title ?? sku}</bdi>
+        <p className="muted small">{quantity} × {list_price && <s>{formatMoney(list_price)}</s>} {formatMoney(unit_price)}</p>
+      </div>
+      <span>{formatMoney(subtotal)}</span>
+      {children}
+    </li>
+  );
+}
+
+export function Receipt({ lines, subtotal, totals }: { lines: QuotedLine[]; subtotal: Money; totals?: Sums }) {
   return (
     <>
-      <ul className="lines">
-        {cart.line_items.map(({ sku, title, image_url, quantity, unit_price, subtotal }) => (
-          <li key={sku}>
-            <img src={image_url ?? undefined} alt="" />
-            <div><bdi>{title ?? sku}</bdi><p className="muted small">{quantity} × {format(unit_price)}</p></div>
-            <span>{format(subtotal)}</span>
-          </li>
-        ))}
-      </ul>
-      <Totals subtotal={cart.subtotal} totals={totals} />
+      <ul className="lines">{lines.map((line) => <Line key={line.sku} line={line} />)}</ul>
+      <Totals subtotal={subtotal} totals={totals} />
     </>
   );
 }

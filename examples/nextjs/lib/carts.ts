@@ -1,4 +1,5 @@
 import { createCartHandler } from 'cartd-client/server';
+import { notSavedForLater } from 'cartd-client/ui';
 import { cookies } from 'next/headers';
 import { currentCustomer } from './auth';
 import { secure } from './settings';
@@ -9,5 +10,6 @@ export const carts = createCartHandler({
   currency: 'EUR',
   cookies,
   cookie: { secure },
+  select: notSavedForLater,
   customer: async () => (await currentCustomer())?.id,
 });

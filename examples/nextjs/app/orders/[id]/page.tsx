@@ -40,7 +40,7 @@ export default async function Order({ params }: { params: Promise<{ id: string }
         <h1>Thank you!</h1>
         <MoneyStatus reference={order.checkout.payment?.reference} />
         <Address of={order.checkout} />
-        <Receipt cart={order.checkout} totals={order.checkout} />
+        <Receipt lines={order.checkout.line_items} subtotal={order.checkout.subtotal} totals={order.checkout} />
         <Link href="/" className="button secondary">Continue shopping</Link>
       </section>
     );
