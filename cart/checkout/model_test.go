@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,16 +23,25 @@ import (
 //
 // The completing node always dies before it clears the cart, so clearing happens late, anywhere, or twice. Each state
 // is also run to convergence, and compared with an oracle that knows only which writes each replica had seen. In each
-// state, every checkout with a pending attempt must be able to complete.
+// state, every checkout with a pending attempt must be able to complete. With a second line, a checkout may also select
+// either line.
 //
 //	go test ./cart/checkout -run Model -v -model '2 as 2 0 2'
-var model = flag.String("model", "", "bounds of TestModel: writes, their kinds (add, set, remove, keyed add: asrk), checkouts, logins, and optionally payment attempts")
+var model = flag.String("model", "", "bounds of TestModel: writes, their kinds (add, set, remove, keyed add, add to a second line: asrkb), checkouts, logins, and optionally payment attempts")
 
 type bounds struct {
 	writes            int
 	kinds             string
 	checkouts, logins int
 	attempts          int
+}
+
+// selections returns the SKUs of the lines that a checkout may select. "" stands for the whole cart.
+func (b bounds) selections() []string {
+	if strings.Contains(b.kinds, "b") {
+		return []string{"", "A", "B"}
+	}
+	return []string{""}
 }
 
 func TestModel(t *testing.T) {
@@ -41,6 +51,19 @@ func TestModel(t *testing.T) {
 	} else if testutil.Race {
 		all = []string{"2 k 1 0 1"}
 	}
+	checkModel(t, all...)
+}
+
+func TestModelOfSelections(t *testing.T) {
+	if testutil.Race {
+		checkModel(t, "2 ab 1 0")
+		return
+	}
+	checkModel(t, "2 srb 1 0", "2 kb 2 0", "1 b 1 1")
+}
+
+// checkModel explores all states within each of the bounds, which have the syntax of the flag -model.
+func checkModel(t *testing.T, all ...string) {
 	for _, text := range all {
 		var b bounds
 		must(fmt.Sscan(text+" 0", &b.writes, &b.kinds, &b.checkouts, &b.logins, &b.attempts))
@@ -120,6 +143,16 @@ func firstHistory() *history {
 
 func (h *history) at(p place) *replica { return &h.replicas[p.cart][p.region] }
 
+// writesTo returns the writes to the line of a SKU, or all writes if sku is "".
+func (h *history) writesTo(sku string) (all units) {
+	for _, w := range h.writes {
+		if sku == "" || (sku == "B") == (w.kind == 'b') {
+			all |= w.unit
+		}
+	}
+	return all
+}
+
 func (h *history) successors(b bounds) (all []*history) {
 	try := func(what string, p place, step func(*history, place) bool) {
 		if next := *h; step(&next, p) {
@@ -138,7 +171,9 @@ func (h *history) successors(b bounds) (all []*history) {
 			}
 		}
 		if len(h.offers) < b.checkouts {
-			try("open", p, (*history).open)
+			for _, sku := range b.selections() {
+				try("open "+sku, p, func(h *history, p place) bool { return h.open(p, sku) })
+			}
 		}
 		if p.cart == customerCart && h.logins < b.logins {
 			try("login", p, (*history).merge)
@@ -186,7 +221,7 @@ func (h *history) clear(p place, sold rules.Claim) bool {
 }
 
 func (h *history) write(p place, kind rune) bool {
-	w := write{cart: p.cart, kind: kind, unit: 1 << len(h.writes), seen: h.at(p).seen}
+	w := write{cart: p.cart, kind: kind, unit: 1 << len(h.writes), seen: h.at(p).seen & h.writesTo("A")}
 	q := rules.Request{Cart: p.id()}
 	if kind == 'k' {
 		q.Key = fmt.Sprint(p.cart)
@@ -194,19 +229,24 @@ func (h *history) write(p place, kind rune) bool {
 			w.unit = h.writes[i].unit
 		}
 	}
-	q.Steps = []rules.Step{{Command: map[rune]rules.Command{'a': add("A", w.unit), 'k': add("A", w.unit), 's': set("A", w.unit), 'r': set("A", 0)}[kind]}}
+	commands := map[rune]rules.Command{'a': add("A", w.unit), 'k': add("A", w.unit), 's': set("A", w.unit), 'r': set("A", 0), 'b': add("B", w.unit)}
+	q.Steps = []rules.Step{{Command: commands[kind]}}
 	h.writes = append(slices.Clip(h.writes), w)
 	by := p.editor(epoch.Add(time.Duration(len(h.writes)) * time.Second))
 	by.Catalogue = h.catalog
 	return h.apply(p, must(by.Apply(context.Background(), h.at(p).state, q)).Delta, w.unit)
 }
 
-func (h *history) open(p place) bool {
+func (h *history) open(p place, sku string) bool {
 	before := *h.at(p)
 	s := h.service(modelCarts{replica: h.at(p), clear: func(sold rules.Claim) { h.clear(p, sold) }})
-	o, err := s.Open(context.Background(), checkout.OpenRequest{Cart: p.id(), Context: contextOf(viewOf(p.id(), before.state))})
+	q := checkout.OpenRequest{Cart: p.id(), Context: contextOf(viewOf(p.id(), before.state))}
+	if sku != "" {
+		q = selecting(q, sku)
+	}
+	o, err := s.Open(context.Background(), q)
 	if err == nil && o.Created {
-		h.offers = append(h.offers, offer{cart: p.cart, shown: o.TotalQuantity, seen: before.seen})
+		h.offers = append(h.offers, offer{cart: p.cart, shown: o.TotalQuantity, seen: before.seen & h.writesTo(sku)})
 	}
 	return o.Created || *h.at(p) != before
 }
@@ -276,6 +316,9 @@ func (h *history) hash() uint64 {
 
 func (h *history) check() error {
 	for i, o := range h.offers {
+		if o.shown&^o.seen != 0 {
+			return fmt.Errorf("unseen: checkout %d offers %b, but its shopper saw and selected %b", i, o.shown, o.seen)
+		}
 		if next := *h; o.pending > 0 && !next.complete(i) {
 			return fmt.Errorf("refused: checkout %d has a pending attempt, but cannot be completed", i)
 		}

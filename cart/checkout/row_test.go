@@ -112,6 +112,29 @@ func TestRowWithHolds(t *testing.T) {
 	}
 }
 
+func TestRowWithSelectionAndInvoiceData(t *testing.T) {
+	c := extendedExample()
+	c.Selected = true
+	c.claim.Lines = []rules.LineID{{}, {1}}
+	c.Adjustments[1].Metadata = &[]rules.Pair{{Name: "rate", Value: "19"}}
+	c.BillingAddress.TaxID = "GB1"
+	row := c.Row()
+	if got, err := row.Checkout(); err != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("read back: %+v, %v", got, err)
+	}
+	for want, encoded := range map[string][]byte{
+		string(example().Row().Goods): row.Goods,
+		"\xa8selected\xc3":            row.Goods,
+		"\xa6tax_id\xa3GB1":           row.Personal,
+
+		"\xa8metadata\x91\x82\xa4name\xa4rate\xa5value\xa219": row.Goods,
+	} {
+		if !bytes.Contains(encoded, []byte(want)) {
+			t.Errorf("the format has changed: %q lacks %q", encoded, want)
+		}
+	}
+}
+
 func TestTotal(t *testing.T) {
 	for name, tc := range map[string]struct {
 		gift *int64 // the subtotal of the first line

@@ -50,7 +50,7 @@ type simulation struct {
 func TestSimulation(t *testing.T) {
 	n, outcomes := *seeds, map[string]int{}
 	for seed := uint64(1); seed <= n && !t.Failed(); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes, (*simulation).browse) })
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{
@@ -67,14 +67,15 @@ func TestSimulation(t *testing.T) {
 func TestSimulationIsDeterministic(t *testing.T) {
 	var ledgers [2]*tables
 	for i := range ledgers {
-		t.Run("", func(t *testing.T) { ledgers[i] = simulate(t, 1, map[string]int{}) })
+		t.Run("", func(t *testing.T) { ledgers[i] = simulate(t, 1, map[string]int{}, (*simulation).browse) })
 	}
 	if !reflect.DeepEqual(ledgers[0], ledgers[1]) {
 		t.Error("two runs of one seed produced different ledgers")
 	}
 }
 
-func simulate(t *testing.T, seed uint64, outcomes map[string]int) *tables {
+// simulate runs four browser tabs at once, and checks the result.
+func simulate(t *testing.T, seed uint64, outcomes map[string]int, browse func(*simulation)) *tables {
 	outcomes["runs"]++
 	s := &simulation{
 		world: newWorld(t, seed, checkout.Options{TTL: 3 * time.Second}), ada: customer("ada"),
@@ -85,7 +86,8 @@ func simulate(t *testing.T, seed uint64, outcomes map[string]int) *tables {
 	s.guest, s.route = s.eu.guest(), s.unreliable
 	s.exchange()
 	faults := s.start(s.disturb)
-	for _, join := range []func(){s.start(s.browse), s.start(s.browse), s.start(s.browse), s.start(s.browse)} {
+	tab := func() { browse(s) }
+	for _, join := range []func(){s.start(tab), s.start(tab), s.start(tab), s.start(tab)} {
 		join()
 	}
 	s.over, s.route = true, prompt
@@ -149,25 +151,36 @@ func (s *simulation) disturb() {
 // browse simulates a browser tab, which acts on a slightly stale view of the cart.
 func (s *simulation) browse() {
 	for range 25 {
-		h, r := s.guest, s.anywhere()
-		if otherDevice := s.rand.IntN(5) == 0; otherDevice != s.loggedIn {
-			h = s.ada
-		}
+		h, r := s.shopper()
 		state, err := r.carts.Read(r.ctx, h.cart, h.access, nil)
 		s.sleep(s.upTo(100 * time.Millisecond))
 		switch n := s.rand.IntN(24); {
 		case n == 0:
-			s.loggedIn = true
-			s.note("login", reason(r.logIn(s.guest, s.ada)))
+			s.logIn(r)
 		case n < 9:
 			s.settle(r, h)
 		case err != nil:
 		case n < 17:
-			s.open(r, h, viewOf(h.cart, state))
+			saw := viewOf(h.cart, state)
+			s.open(r, checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(saw)}, saw.TotalQuantity)
 		case len(s.replaces) < maxWrites:
 			s.write(r, h, viewOf(h.cart, state))
 		}
 	}
+}
+
+// shopper chooses the cart and the region for a tab's next request.
+func (s *simulation) shopper() (owner, *region) {
+	r := s.anywhere()
+	if otherDevice := s.rand.IntN(5) == 0; otherDevice != s.loggedIn {
+		return s.ada, r
+	}
+	return s.guest, r
+}
+
+func (s *simulation) logIn(r *region) {
+	s.loggedIn = true
+	s.note("login", reason(r.logIn(s.guest, s.ada)))
 }
 
 // note counts the outcome of a request, and reports whether it succeeded.
@@ -202,20 +215,21 @@ func (s *simulation) write(r *region, h owner, saw *rules.View) {
 	}
 }
 
-func (s *simulation) open(r *region, h owner, saw *rules.View) {
-	q := checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(saw), Key: oneOf(s, "", fmt.Sprint(s.rand.Int()))}
-	var first checkout.ID
+// open sends q once or twice, and returns the checkout if there is one. It must offer exactly the units in want.
+func (s *simulation) open(r *region, q checkout.OpenRequest, want units) (first checkout.ID) {
+	q.Key = oneOf(s, "", fmt.Sprint(s.rand.Int()))
 	for _, r := range oneOf(s, []*region{r}, []*region{r, s.anywhere()}) {
 		switch o, err := r.Open(r.ctx, q); {
 		case !s.note("open", reason(o, err)):
-		case o.TotalQuantity != saw.TotalQuantity:
-			s.t.Errorf("unseen: %b is offered to a client that saw %b", o.TotalQuantity, saw.TotalQuantity)
+		case o.TotalQuantity != want:
+			s.t.Errorf("unseen: %b is offered to a client that asked for %b", o.TotalQuantity, want)
 		case q.Key != "" && first != (checkout.ID{}) && first != o.ID:
 			s.t.Errorf("opened-twice: a key names %v and %v", first, o.ID)
 		default:
 			first = o.ID
 		}
 	}
+	return first
 }
 
 // settle pays for, completes or cancels one of the most recent checkouts or one that is being paid, or fails

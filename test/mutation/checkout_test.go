@@ -62,11 +62,23 @@ var holdFaults = []fault{
 	{"a refunded payment that can buy later", "cart/checkout/holds.go", "if attempt == 0 ||", "attempt = 0", "refused"},
 }
 
+// selectionFaults are like checkoutFaults, for the simulation of partial purchases.
+var selectionFaults = []fault{
+	{"a partial sale that claims all lines", "cart/rules/offer.go", "claim.Lines = v.Selection", "claim = claimOf(seen)", "vanished"},
+	{"a partial sale without keys", "cart/rules/offer.go", "claim.Lines = v.Selection", "if v.Selection != nil { claim.Keys = nil }", "sold-twice"},
+}
+
+// selectionModelFaults are like checkoutFaults, for the model check of selections.
+var selectionModelFaults = []fault{
+	{"a partial sale that clears all lines", "cart/rules/offer.go", "claim.Lines = v.Selection", "claim.Dots = claimOf(seen).Dots", "oracle"},
+	{"an ignored selection", "cart/checkout/open.go", "d.Selected = ", "d.view.Selection = nil", "unseen"},
+}
+
 // plantCheckoutFaults returns the sources with every fault planted. The variable FAULT selects the active one.
 func plantCheckoutFaults(t *testing.T) *overlay.Overlay {
 	o := overlay.New(t)
 	const importOS = `import (planted "os"`
-	for _, f := range slices.Concat(checkoutFaults, priceFaults, holdFaults) {
+	for _, f := range slices.Concat(checkoutFaults, priceFaults, holdFaults, selectionFaults, selectionModelFaults) {
 		if source := o.Source(f.file); !strings.Contains(source, importOS) {
 			o.Set(f.file, strings.Replace(source, "import (", importOS, 1))
 		}
@@ -85,8 +97,15 @@ func TestPlantedFaults(t *testing.T) {
 	binary := plantCheckoutFaults(t).BuildTest("cart/checkout")
 	expectFound(t, binary, "TestSimulation", checkoutFaults)
 	expectFound(t, binary, "TestPriceSimulation", priceFaults)
-	for _, f := range holdFaults {
-		run := exec.Command(binary, "-test.run=^TestModelOfHolds$")
+	expectFound(t, binary, "TestSelectionSimulation", selectionFaults)
+	expectFoundByModel(t, binary, "TestModelOfHolds", holdFaults)
+	expectFoundByModel(t, binary, "TestModelOfSelections", selectionModelFaults)
+}
+
+// expectFoundByModel runs the model check in binary with each fault, which the fault's own check must find.
+func expectFoundByModel(t *testing.T, binary, test string, faults []fault) {
+	for _, f := range faults {
+		run := exec.Command(binary, "-test.run=^"+test+"$")
 		run.Env = append(os.Environ(), "FAULT="+f.name)
 		if out, _ := run.CombinedOutput(); !strings.Contains(string(out), ": "+f.foundBy+": ") {
 			t.Errorf("%s: not found by %s:\n%s", f.name, f.foundBy, out)
