@@ -80,8 +80,9 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 		if r.Pattern == openRoute && contentEncoding(r) == "" {
 			limit = maxForeignBody
 		}
-		tooLarge := r.ContentLength > limit && r.Pattern != quoteRoute // a quote ignores a foreign body of any size
-		if r.ContentLength == 0 || tooLarge {                          // readBody rejects an oversized body without reading it
+		// readBody rejects an oversized body without reading it. A quote ignores a foreign body of any size.
+		tooLarge := r.ContentLength > limit && r.Pattern != quoteRoute
+		if r.ContentLength == 0 || tooLarge {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -48,6 +48,9 @@ actions:
     remove: true
   - target: $.components.schemas['LineMoney', 'MetadataInput', 'OptionsInput', 'OperationID', 'ProblemType']
     remove: true
+  # An empty selection must be sent, because an absent one stands for the whole cart.
+  - target: $.components.schemas['QuoteCreate', 'CheckoutCreate'].properties.line_item_ids
+    update: {x-omitempty: false, x-omitzero: true}
   # Package shop has its own types for the requests that cartd sends.
   - target: $['x-webhooks']
     remove: true

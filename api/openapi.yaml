@@ -2692,8 +2692,6 @@ components:
         line_item_ids:
           description: The lines to quote, in any order. The default is the whole cart.
           x-go-name: LineItemIDs
-          x-omitempty: false
-          x-omitzero: true
           type: array
           nullable: true
           minItems: 1
@@ -3074,8 +3072,6 @@ components:
         line_item_ids:
           description: The lines to buy, in any order. The default is the whole cart. Send the same lines as for the quote.
           x-go-name: LineItemIDs
-          x-omitempty: false
-          x-omitzero: true
           type: array
           nullable: true
           minItems: 1

@@ -45,7 +45,7 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 	}
 	for _, keyword := range sortedKeys(keywords) {
 		switch keyword {
-		case "description", "example", "default", "discriminator", "x-go-type", "x-go-name", "x-omitempty", "x-omitzero", "x-go-type-skip-optional-pointer":
+		case "description", "example", "default", "discriminator", "x-go-type", "x-go-name", "x-go-type-skip-optional-pointer":
 		case "nullable": // covered by "type"
 		case "type":
 			add(" of its type", true, func(g *generator) any { return g.value(field, s) })
