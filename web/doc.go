@@ -12,6 +12,9 @@
 // The directory docs is a separate page, which shows a node's OpenAPI document in Swagger UI, and derives a table of
 // contents and curl examples from it. Swagger UI is larger than all other assets together, so no other page loads it.
 //
+// A node also serves /cartd.js, the custom elements for shops' own pages. `make vendor` bundles it from
+// clients/js/src/elements.
+//
 // # How a click is handled
 //
 //   - shopper.js tracks the current cart. Its id is in the URL, and its token is in localStorage.

@@ -29,6 +29,7 @@ var contentTypes = map[string]string{
 // content is a response body, both uncompressed and gzipped.
 type content struct {
 	contentType   string
+	tag           string // a weak ETag, because both encodings share it
 	plain, zipped []byte
 }
 
@@ -100,5 +101,7 @@ func newContent(contentType string, text []byte) *content {
 	w, _ := gzip.NewWriterLevel(&zipped, gzip.BestCompression)
 	_, _ = w.Write(text) // writing to memory cannot fail, nor can Close
 	_ = w.Close()
-	return &content{contentType: contentType, plain: text, zipped: zipped.Bytes()}
+	hash := sha256.Sum256(text)
+	tag := `W/"` + hex.EncodeToString(hash[:8]) + `"`
+	return &content{contentType: contentType, tag: tag, plain: text, zipped: zipped.Bytes()}
 }

@@ -2,8 +2,6 @@ package web
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"net/http"
 	"strconv"
@@ -32,10 +30,13 @@ const policy = docsPolicy + "; require-trusted-types-for 'script'"
 const docsPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// view is a rendered page with its ETag and Content-Security-Policy.
+// elementsPath is the stable address of the script that defines the custom elements.
+const elementsPath = "/cartd.js"
+
+// view is a rendered page with its Content-Security-Policy.
 type view struct {
 	*content
-	tag, policy string
+	policy string
 }
 
 // Handler returns a handler that serves the pages and their assets. It passes requests for all other paths to next.
@@ -58,6 +59,8 @@ func Handler(o Options, next http.Handler) http.Handler {
 		var asset *content
 		switch {
 		case page != nil:
+		case r.URL.Path == elementsPath && !o.Demo:
+			asset = embedded().assets[embedded().base+"/vendor/cartd.js"]
 		case strings.HasPrefix(r.URL.Path, "/ui/"):
 			asset = embedded().assets[r.URL.Path]
 		case strings.HasPrefix(r.URL.Path, "/docs/") && !o.Demo:
@@ -71,11 +74,15 @@ func Handler(o Options, next http.Handler) http.Handler {
 		case page != nil:
 			v := page()
 			header.Set("Cache-Control", "no-cache")
-			header.Set("Etag", v.tag)
 			header.Set("Content-Security-Policy", v.policy)
 			header.Set("Cross-Origin-Opener-Policy", "same-origin")
 			header.Set("Referrer-Policy", "no-referrer")
 			v.serve(w, r)
+		case r.URL.Path == elementsPath:
+			// Any origin may load the script, so that caches need only one copy. The API still checks the origin.
+			header.Set("Access-Control-Allow-Origin", "*")
+			header.Set("Cache-Control", "public, max-age=600, stale-while-revalidate=86400")
+			asset.serve(w, r)
 		default:
 			header.Set("Cache-Control", "public, max-age=31536000, immutable")
 			asset.serve(w, r)
@@ -94,14 +101,13 @@ func (s *site) page(o Options, script, policy string) view {
 	if err != nil {
 		panic(err) // unreachable: tests render the template with all options
 	}
-	hash := sha256.Sum256(text.Bytes())
-	// The ETag is weak because the compressed and uncompressed responses share it.
-	return view{newContent("text/html; charset=utf-8", text.Bytes()), `W/"` + hex.EncodeToString(hash[:8]) + `"`, policy}
+	return view{newContent("text/html; charset=utf-8", text.Bytes()), policy}
 }
 
 func (c *content) serve(w http.ResponseWriter, r *http.Request) {
 	header, text := w.Header(), c.plain
 	header.Set("Content-Type", c.contentType)
+	header.Set("Etag", c.tag)
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Vary", "Accept-Encoding")
 	if accept.Gzip(r.Header) {

@@ -7,7 +7,7 @@ import { buildSync } from 'esbuild';
 /**
  * Describes the source of each vendored file. `script` marks a classic script, whose imports are not rewritten. `types`
  * is the content of its .d.ts file, which only tsc uses. `bundle` means that `path` is a source file of this
- * repository, to be bundled with the library `from`.
+ * repository, to be bundled with its libraries; `from` is the one that it adds to the list of licenses.
  * @typedef {Record<string, { from: string, path: string, script?: boolean, bundle?: boolean, end?: string, types?: string }>} Files
  */
 
@@ -20,6 +20,7 @@ const app = {
   'signals-core.js': { from: '@preact/signals-core', path: 'dist/signals-core.mjs', types: "export * from '@preact/signals-core';" },
   'signals.js': { from: '@preact/signals', path: 'dist/signals.mjs', types: "export * from '@preact/signals';" },
   'cartd-client.js': { from: 'idb-keyval', path: '../clients/js/src/shop.ts', bundle: true, types: "export * from '../../../clients/js/src/shop.js';" },
+  'cartd.js': { from: 'lit-html', path: '../clients/js/src/elements/script.ts', bundle: true },
   // uPlot's ES module is three times as large as its classic script, so use the script and export its global.
   'uplot.js': { from: 'uplot', path: 'dist/uPlot.iife.min.js', end: 'export default uPlot;', types: "export { default } from 'uplot';" },
   'uplot.css': { from: 'uplot', path: 'dist/uPlot.min.css' },
@@ -45,14 +46,14 @@ const specifiers = {
 const source = new URL('node_modules/', import.meta.url);
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, source), 'utf8');
 
-/**
- * Bundles a module with its imports. The alias resolves `library` from web/node_modules, even if another copy is
- * installed beside the module.
- */
-const bundleOf = (/** @type {string} */ path, /** @type {string} */ library) =>
+/** Resolves the client's libraries from web/node_modules, even if another copy is installed beside the client. */
+const alias = { 'idb-keyval': 'idb-keyval', 'lit-html': 'lit-html' };
+
+/** Bundles a module with its imports. */
+const bundleOf = (/** @type {string} */ path) =>
   buildSync({
     absWorkingDir: fileURLToPath(new URL('.', import.meta.url)),
-    entryPoints: [path], alias: { [library]: library }, bundle: true, minify: true, format: 'esm', write: false,
+    entryPoints: [path], alias, bundle: true, minify: true, format: 'esm', write: false,
   }).outputFiles[0].text;
 
 function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
@@ -64,7 +65,7 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
   const made = new Map();
   let notices = '';
   for (const [name, { from, path, script, bundle, end, types }] of Object.entries(files)) {
-    let text = bundle ? bundleOf(path, from) : read(`${from}/${path}`).replace(/^(\/\/|\/\*)# sourceMappingURL=.*$/m, '');
+    let text = bundle ? bundleOf(path) : read(`${from}/${path}`).replace(/^(\/\/|\/\*)# sourceMappingURL=.*$/m, '');
     if (!script) text = text.replace(/(\bfrom\s*|\bimport\s*)(["'])([\w@][^"']*)\2/g, (_, before, quote, specifier) => {
       const path = specifiers[specifier];
       if (!path) throw new Error(`${from} imports ${specifier}, which is not vendored`);
@@ -93,7 +94,7 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
     `# Vendored libraries
 
 Written by \`make vendor\` from the versions in \`web/package.json\`; do not edit. The licences are in
-[licences.txt](licences.txt), which is served with the page.${'cartd-client.js' in files ? ' `cartd-client.js` is `clients/js`, bundled.' : ''}
+[licences.txt](licences.txt), which is served with the page.${'cartd-client.js' in files ? ' `cartd-client.js` and `cartd.js` are bundles of `clients/js`, and both contain idb-keyval.' : ''}
 
 | package | version | licence | files |
 |---|---|---|---|

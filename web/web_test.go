@@ -90,6 +90,8 @@ func TestPaths(t *testing.T) {
 		{"POST", "/docs", 405, 418},
 		{"GET", docs().base + "/docs.js", 200, 418},
 		{"GET", docs().base + "/vendor/README.md", 418, 418},
+		{"GET", "/cartd.js", 200, 418},
+		{"POST", "/cartd.js", 405, 418},
 		{"GET", "/v1/carts/x", 418, 418},
 		{"GET", app, 200, 200},
 		{"HEAD", app, 200, 200},
@@ -118,6 +120,22 @@ func TestPageRevalidation(t *testing.T) {
 	if other := get(t, Handler(Options{Demo: true}, fallback), "GET", "/").Header().Get("Etag"); other == tag {
 		t.Error("the node's page and the demo's page have the same ETag")
 	}
+}
+
+func TestElementsScript(t *testing.T) {
+	const maxSize = 30 << 10
+	h := Handler(Options{}, fallback)
+	res := get(t, h, "GET", "/cartd.js", "Accept-Encoding: gzip")
+	expect(t, res, http.StatusOK, map[string]string{"Content-Type": "text/javascript; charset=utf-8", "Content-Encoding": "gzip"})
+	if size := res.Body.Len(); size > maxSize {
+		t.Errorf("the script has %d bytes gzipped, want at most %d", size, maxSize)
+	}
+
+	cached := map[string]string{
+		"Access-Control-Allow-Origin": "*", "Cache-Control": "public, max-age=600, stale-while-revalidate=86400", "Vary": "Accept-Encoding",
+	}
+	expect(t, get(t, h, "GET", "/cartd.js", "If-None-Match: "+res.Header().Get("Etag")), http.StatusNotModified, cached)
+	expect(t, get(t, h, "GET", "/cartd.js", `If-None-Match: W/"another release"`), http.StatusOK, cached)
 }
 
 func TestAssetsAreServed(t *testing.T) {

@@ -1,0 +1,169 @@
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { Details } from './details.js';
+import { CartdElement } from './element.js';
+import { icon } from './icons.js';
+import { linesView } from './lines.js';
+import { noticesView } from './messages.js';
+import { codesView, sumsView } from './summary.js';
+
+/** <cartd-cart> is the whole cart, as a drawer or, with the attribute `inline`, as a block in the page. */
+export class CartElement extends CartdElement {
+  static observedAttributes = ['checkout-url', 'countries', 'fields', 'inline'];
+
+  #details?: Details;
+  /** Whether the drawer has been opened. It has no contents before. */
+  #opened = false;
+  /** Whether the shopper has asked for the drawer's form. */
+  #expanded = false;
+
+  get inline(): boolean {
+    return this.hasAttribute('inline');
+  }
+
+  // Frameworks assign to a property of the attribute's name, and some pass an empty string for true.
+  set inline(value: boolean | '') {
+    this.toggleAttribute('inline', value === '' || !!value);
+  }
+
+  /** Opens the drawer. */
+  async show(): Promise<void> {
+    if (this.#find('dialog[open]')) return;
+    this.#opened = true;
+    this.#expanded = false;
+    await this.update();
+    this.root.querySelector('dialog')?.showModal();
+    this.#find('h2')?.focus();
+  }
+
+  /** Closes the drawer. */
+  close(): void {
+    this.root.querySelector('dialog')?.close();
+  }
+
+  connectedCallback(): void {
+    super.connectedCallback();
+    this.model.views.add(this);
+    this.model.addEventListener('change', this.#keepFocus);
+    this.model.notify();
+  }
+
+  disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.close();
+    this.model.views.delete(this);
+    this.model.removeEventListener('change', this.#keepFocus);
+    this.model.notify();
+  }
+
+  attributeChangedCallback(): void {
+    this.#details = undefined;
+    this.model.notify();
+  }
+
+  protected template(): TemplateResult {
+    if (!this.inline && !this.#opened) return html``;
+    this.model.startQuoting();
+
+    const { label } = this.model.language;
+    const heading = html`<h2 part="heading" id="heading" tabindex="-1">${label('cart')}</h2>`;
+    const contents = this.model.cart.line_items.length ? this.#contentsView() : this.#emptyView();
+    if (this.inline) {
+      return html`
+        <section part="panel" class="panel inline" aria-labelledby="heading">
+          <div part="header" class="header">${heading}</div>
+          ${contents}
+        </section>`;
+    }
+    return html`
+      <dialog part="panel" class="panel" aria-labelledby="heading" @mousedown=${this.#closeFromBackdrop}>
+        <div part="header" class="header">
+          ${heading}
+          <button part="close" class="close" aria-label=${label('close')} @click=${this.close}>${icon('close')}</button>
+        </div>
+        ${contents}
+      </dialog>`;
+  }
+
+  #emptyView(): TemplateResult {
+    const { client, language: { label } } = this.model;
+    return html`
+      <div part="empty" class="empty">
+        <slot name="empty" ?hidden=${!client}>${icon('bag')}<p>${label('empty')}</p></slot>
+        ${noticesView(this.model, { hideErrors: true })}
+        <button part="secondary-button" class="secondary" ?hidden=${this.inline} @click=${this.close}>${label('continue')}</button>
+      </div>`;
+  }
+
+  #contentsView(): TemplateResult {
+    const { model } = this;
+    this.#details ??= new Details(model, this.getAttribute('fields'), this.getAttribute('countries'));
+    const sells = this.hasAttribute('checkout-url');
+    const expanded = this.inline || this.#expanded || this.#details.empty;
+    const showsForm = sells && expanded;
+    return html`
+      <div class="contents">
+        <div class="body">
+          ${linesView(model)}
+          ${codesView(model)}
+          ${showsForm ? html`<form id="order" @submit=${this.#pay}>${this.#details.view()}</form>` : nothing}
+        </div>
+        <div part="footer" class="footer">
+          ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total })}
+          ${sumsView(model)}
+          ${this.#buttonView({ sells, expanded })}
+          <slot name="footer"></slot>
+        </div>
+      </div>`;
+  }
+
+  #buttonView({ sells, expanded }: { sells: boolean; expanded: boolean }): TemplateResult | undefined {
+    const { quoting, paying, language: { label } } = this.model;
+    if (quoting?.status === 'outdated' && !paying) {
+      return html`<button part="button" class="primary" @click=${quoting.request}>${label('update_total')}</button>`;
+    }
+    if (!sells) return undefined;
+    if (!expanded) return html`<button part="button" class="primary" @click=${this.#expand}>${label('checkout')}</button>`;
+    return html`
+      <button part="button" class="primary" form="order" aria-disabled=${paying} @click=${ignoreDoubleClick}>
+        ${label(paying ? 'paying' : 'pay')}
+      </button>`;
+  }
+
+  async #expand(): Promise<void> {
+    this.#expanded = true;
+    await this.update();
+    this.#find('#order')?.scrollIntoView();
+    const next = this.#find('#order :is(input, select):invalid') ?? this.#find('[form=order]');
+    next?.focus();
+  }
+
+  #pay(event: SubmitEvent): void {
+    event.preventDefault();
+    const total = this.model.quote?.total;
+    void this.#details?.save();
+    void this.model.pay(this.getAttribute('checkout-url')!, total);
+  }
+
+  /** Moves the focus to the heading if its control disappears, as with a removed line. */
+  #keepFocus = async (): Promise<void> => {
+    const focused = this.root.activeElement;
+    await this.update();
+    if (focused && !focused.isConnected && !this.root.activeElement) this.#find('h2')?.focus({ preventScroll: true });
+  };
+
+  #closeFromBackdrop(event: MouseEvent): void {
+    // The second half of a double click on <cartd-add> lands on the backdrop.
+    if (event.target !== event.currentTarget || event.detail > 1) return;
+    event.preventDefault(); // This lets the focus return to the opener.
+    this.close();
+  }
+
+  #find(selector: string): HTMLElement | null {
+    return this.root.querySelector(selector);
+  }
+}
+
+/** The payment button takes the place of other buttons, so a double click on one of those must not press it. */
+function ignoreDoubleClick(event: MouseEvent): void {
+  if (event.detail > 1) event.preventDefault();
+}

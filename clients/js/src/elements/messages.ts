@@ -1,0 +1,34 @@
+// Renders the messages of a quote, each beside the line or code that it concerns.
+import { html, type TemplateResult } from 'lit-html';
+import { describeMessage, describeProblem } from '../texts.js';
+import type { QuoteMessage } from '../types.js';
+import type { Model } from './model.js';
+
+const box = (text: string, severity: QuoteMessage['severity']): TemplateResult =>
+  html`<p part="message ${severity}" class="message ${severity}">${text}</p>`;
+
+export function messagesView({ messages, language }: Model, belongs: (message: QuoteMessage) => unknown): TemplateResult {
+  const boxes = messages.filter(belongs).map((message) => box(describeMessage(message, language), message.severity));
+  return html`<div class="messages" aria-live="polite">${boxes}</div>`;
+}
+
+/**
+ * Shows the last problem, the state of the connection, and the messages about the whole order.
+ * @param hideErrors is for a form that is not open yet, because most errors ask for one of its fields
+ */
+export function noticesView(model: Model, { hideErrors }: { hideErrors: boolean }): TemplateResult {
+  const { cart, client, language, messages, problem, quoting } = model;
+  const alert = problem && describeProblem(problem, { ...language, lines: cart.line_items });
+  const notices = messages
+    .filter((message) => !message.line_item_id && !message.discount_code)
+    .filter(({ severity }) => !hideErrors || severity !== 'error')
+    .map((message) => describeMessage(message, language));
+  if (client?.retrying) notices.push(language.label('offline'));
+  else if (quoting?.status === 'failed') notices.push(describeMessage({ code: 'pricing_unavailable', severity: 'error', detail: '' }, language));
+
+  return html`
+    <div class="notices">
+      <div role="alert">${alert && box(alert, 'error')}</div>
+      <div aria-live="polite">${notices.filter((text) => text !== alert).map((text) => box(text, 'info'))}</div>
+    </div>`;
+}

@@ -1,0 +1,56 @@
+// Renders the discount codes, and the amounts that make up the total.
+import { html, type TemplateResult } from 'lit-html';
+import type { Quote } from '../types.js';
+import { icon } from './icons.js';
+import { messagesView } from './messages.js';
+import type { Model } from './model.js';
+
+export function codesView(model: Model): TemplateResult {
+  const { label } = model.language;
+  const apply = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = event.target as HTMLFormElement;
+    const code = `${new FormData(form).get('code')}`.trim();
+    form.reset();
+    if (code) void model.run((client) => client.applyCode(code));
+  };
+  const chip = (code: string) => html`
+    <button part="code" class="chip" aria-label=${label('remove_named', { name: code })} @click=${() => model.run((client) => client.removeCode(code))}>
+      <bdi>${code}</bdi>${icon('close')}
+    </button>`;
+  return html`
+    <div part="codes" class="codes">
+      <form @submit=${apply}>
+        <label part="field" class="field">
+          <span>${label('code')}</span>
+          <input part="input" name="code" autocomplete="off" spellcheck="false">
+        </label>
+        <button part="secondary-button" class="secondary">${label('apply')}</button>
+      </form>
+      ${model.cart.discount_codes?.map(chip)}
+      ${messagesView(model, (message) => message.discount_code && !message.line_item_id)}
+    </div>`;
+}
+
+export function sumsView({ cart, quote, quoting, language: { label, money } }: Model): TemplateResult {
+  const allPriced = cart.line_items.every((line) => line.unit_price);
+  const subtotal = quote?.subtotal ?? (allPriced ? cart.subtotal : undefined);
+  // A quote with an error cannot be bought, and often still lacks shipping and tax.
+  const estimated = quote?.messages.some(({ severity }) => severity === 'error');
+  const row = ({ type, label: name, amount, included }: Quote['adjustments'][number]) => html`
+    <div class=${included ? 'muted' : ''}>
+      <dt>${included ? label('included', { name }) : name}</dt>
+      <dd>${type === 'shipping' && !amount.amount ? label('free') : money(amount)}</dd>
+    </div>`;
+  return html`
+    <div part="sums" class="sums" aria-busy=${quoting?.status === 'loading'}>
+      <dl>
+        <div><dt>${label('subtotal')}</dt><dd>${money(subtotal)}</dd></div>
+        ${quote?.adjustments.map(row)}
+      </dl>
+      <p part="total" class="total" role="status">
+        <span>${label(estimated ? 'estimate' : 'total')}</span>
+        <span class="price">${money(quote?.total)}</span>
+      </p>
+    </div>`;
+}
