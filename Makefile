@@ -135,6 +135,9 @@ client-check: clients/js/node_modules/.package-lock.json ## check the JavaScript
 openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
 	@node .ci/openapi/check.js api/openapi.yaml
 
+python-check: ## lint and type-check the back end of examples/static (Ruff, mypy)
+	@cd examples/static && PATH="$$TOOLS/bin:$$PATH" && ruff check --no-cache && ruff format --no-cache --diff && mypy --cache-dir=/dev/null
+
 workflow-check: ## check the GitHub Actions workflow (actionlint)
 	@PATH="$$PATH:$$TOOLS/bin" actionlint .github/workflows/*.yml
 

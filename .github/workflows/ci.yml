@@ -37,7 +37,7 @@ jobs:
       matrix:
         include:
           - name: sources
-            targets: fmt-check lint generate-check web-check client-check openapi-check workflow-check
+            targets: fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
           - name: end to end
             targets: e2e
           - name: races and fuzzing
@@ -52,7 +52,7 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.name == 'release'
+        if: matrix.name == 'release' || matrix.name == 'sources'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

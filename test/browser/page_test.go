@@ -44,17 +44,23 @@ func TestPage(t *testing.T) {
 	} {
 		t.Run(server.name, func(t *testing.T) {
 			url := start(t, cartd, server.args...)
-			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // other packages run at the same time
-			defer cancel()
-			tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", server.name+".test.js")
-			tests.Env = append(os.Environ(), "CARTD_URL="+url, "CHROMIUM="+chromium, "CATALOG="+changing)
-			tests.WaitDelay = time.Second
-			out, err := tests.CombinedOutput()
-			t.Logf("%s", out)
-			if err != nil {
-				t.Error(err)
-			}
+			runTests(t, server.name, "CARTD_URL="+url, "CHROMIUM="+chromium, "CATALOG="+changing)
 		})
+	}
+}
+
+// runTests runs the file <name>.test.js with additional environment variables.
+func runTests(t *testing.T, name string, env ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // other packages run at the same time
+	defer cancel()
+	tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", name+".test.js")
+	tests.Env = append(os.Environ(), env...)
+	tests.WaitDelay = time.Second
+	out, err := tests.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Error(err)
 	}
 }
 
@@ -115,7 +121,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// start runs cartd until the test ends, and returns its URL.
+// start runs cartd, or a script that starts it, until the test ends, and returns its URL.
 func start(t *testing.T, cartd string, args ...string) string {
 	t.Helper()
 	address := make(chan string, 1)

@@ -1,0 +1,44 @@
+"""Stands in for a payment provider with a hosted payment page. Replace these functions with calls to yours."""
+
+import secrets
+from typing import Literal, NamedTuple
+
+from database import query
+
+Status = Literal["open", "paid", "declined", "canceled", "refunded"]
+
+
+class Payment(NamedTuple):
+    id: str
+    key: str
+    checkout_id: str
+    attempt: int
+    amount: int
+    status: Status  # Only an open payment can still take money.
+
+    @property
+    def url(self) -> str:
+        return f"/bank?payment={self.id}"
+
+
+def create(key: str, checkout_id: str, attempt: int, amount: int) -> Payment:
+    """Creates a payment, or returns the one that has this idempotency key."""
+    payment = Payment(secrets.token_urlsafe(), key, checkout_id, attempt, amount, "open")
+    query("INSERT OR IGNORE INTO payments VALUES (?, ?, ?, ?, ?, ?)", *payment)
+    return Payment(*query("SELECT * FROM payments WHERE key = ?", key))
+
+
+def retrieve(payment_id: str) -> Payment:
+    row = query("SELECT * FROM payments WHERE id = ?", payment_id)
+    if not row:
+        raise PermissionError("no such payment")
+    return Payment(*row)
+
+
+def finish(payment_id: str, status: Status) -> None:
+    """Pays, declines or cancels a payment, if it is still open."""
+    query("UPDATE payments SET status = ? WHERE id = ? AND status = 'open'", status, payment_id)
+
+
+def refund(payment_id: str) -> None:
+    query("UPDATE payments SET status = 'refunded' WHERE id = ? AND status = 'paid'", payment_id)

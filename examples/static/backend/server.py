@@ -1,0 +1,136 @@
+"""The shop's routes. In Django, Rails or Laravel, the framework replaces this file."""
+
+import html
+import json
+import logging
+import os
+from collections.abc import Callable
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from string import Template
+from urllib.parse import parse_qsl, urlsplit
+
+import cartd
+import database
+import payments
+import pricing
+import provider
+
+ORIGIN = os.environ["SHOP_ORIGIN"]
+HERE = Path(__file__).parent
+PAGE = Template((HERE / "page.html").read_text("utf-8"))
+MAX_BODY = 8 << 20
+POLICY = (
+    f"default-src 'self'; script-src {cartd.URL}/cartd.js; connect-src {cartd.URL}; form-action 'self'; "
+    "base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types lit-html"
+)
+TO_CART = '<a href="/cart.html">Back to your cart</a>'
+BANK_FORM = '<form method="post"><button name="pay" value="yes">Pay</button><button>Decline</button></form>'
+
+
+class Handler(SimpleHTTPRequestHandler):
+    timeout = 60
+
+    def do_GET(self) -> None:
+        routes = {"/return": self.returned, "/bank": self.bank_page}
+        self.route(routes, super().do_GET)
+
+    def do_POST(self) -> None:
+        routes = {"/pay": self.pay, "/cartd/quote": self.quote, "/cartd/webhook": self.webhook, "/bank": self.bank_form}
+        self.route(routes, partial(self.send_error, 404))
+
+    def pay(self) -> None:
+        form = self.form()
+        # Otherwise another site could make its visitors pay for a checkout of its own.
+        if self.headers["Origin"] != ORIGIN:
+            raise PermissionError("the form is from another origin")
+        try:
+            payment = payments.start(cartd.read_as_shopper(form))
+        except cartd.Rejected as error:
+            sold_out = error.type == "hold-unavailable"
+            reason = "An item has just sold out." if sold_out else "This checkout has ended, or you have already paid."
+            self.page(409, "We did not start this payment", reason)
+            return
+        self.redirect(payment.url if payment else "/thanks.html")
+
+    def returned(self) -> None:
+        payment = payments.settle(self.payment_id())
+        if payment.status == "paid":
+            self.redirect("/thanks.html")
+        elif payment.status == "open":
+            self.redirect(payment.url)
+        else:
+            self.page(200, f"Your payment was {payment.status}", "It has cost you nothing, and you can try again.")
+
+    def quote(self) -> None:
+        self.respond(200, "application/json", json.dumps(pricing.quote(self.signed()["cart"])))
+
+    def webhook(self) -> None:
+        payments.handle_event(self.signed())
+        self.respond(200, "text/plain", "")
+
+    def bank_page(self) -> None:
+        payment = provider.retrieve(self.payment_id())
+        self.page(200, "Test bank", f"Pay €{payment.amount / 100:.2f} to Second Steep?", BANK_FORM)
+
+    def bank_form(self) -> None:
+        provider.finish(self.payment_id(), "paid" if "pay" in self.form() else "declined")
+        payment = payments.settle(self.payment_id())  # With a real provider, do this in its webhook.
+        self.redirect(f"/return?payment={payment.id}")
+
+    def route(self, routes: dict[str, Callable[[], None]], fallback: Callable[[], None]) -> None:
+        try:
+            routes.get(urlsplit(self.path).path, fallback)()
+        except PermissionError as error:
+            logging.warning("request refused: %s", error)
+            self.page(403, "We cannot accept this request", "Please start again from your cart.")
+        except Exception:
+            logging.exception("request failed")
+            self.page(503, "Something went wrong", "Reload this page in a moment. You will not be charged twice.")
+
+    def body(self) -> bytes:
+        length = self.headers.get("Content-Length", "0")
+        if not length.isdecimal() or int(length) > MAX_BODY:
+            raise PermissionError("the body's length is invalid or too large")
+        return self.rfile.read(int(length))
+
+    def form(self) -> dict[str, str]:
+        return dict(parse_qsl(self.body().decode(errors="replace")))
+
+    def signed(self) -> cartd.Json:
+        return cartd.verify({name.lower(): value for name, value in self.headers.items()}, self.body())
+
+    def payment_id(self) -> str:
+        return dict(parse_qsl(urlsplit(self.path).query)).get("payment", "")
+
+    def page(self, status: int, title: str, text: str, actions: str = TO_CART) -> None:
+        page = PAGE.substitute(title=html.escape(title), text=html.escape(text), actions=actions)
+        self.respond(status, "text/html; charset=utf-8", page)
+
+    def respond(self, status: int, content_type: str, body: str) -> None:
+        self.send_response(status)
+        self.send_header("Content-Type", content_type)
+        self.send_header("Cache-Control", "no-store")
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def redirect(self, url: str) -> None:
+        self.send_response(303)
+        self.send_header("Location", url)
+        self.end_headers()
+
+    def end_headers(self) -> None:
+        self.send_header("Content-Security-Policy", POLICY)
+        super().end_headers()
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 128  # One page load overflows the default of 5.
+
+
+if __name__ == "__main__":
+    database.create_tables()
+    server = Server(("127.0.0.1", urlsplit(ORIGIN).port or 80), partial(Handler, directory=HERE.parent / "public"))
+    print(f"The shop is at {ORIGIN}", flush=True)
+    server.serve_forever()
