@@ -34,6 +34,7 @@ type publicConfig struct {
 	devHosts             loopback.Hosts
 	proxies              proxyConfig
 	corsOrigins          []string
+	shopPage             bool
 
 	maxInFlight, maxStreams, maxConnections int
 }
@@ -83,6 +84,7 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	c.proxies.flags(f)
 	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil,
 		"origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
+	f.BoolVar(&c.shopPage, "shop-page", true, "serve the page of a fictional shop at /; set it to false in production")
 	defaults := node.Defaults().Public
 	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight,
 		"maximum concurrent requests; further requests get 503; four times as many may still be uploading")
@@ -199,7 +201,7 @@ func (c *config) publicListener() node.Public {
 	p := &c.public
 	return node.Public{
 		Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts,
-		ProxyProtocol: p.proxies.protocol, IdleTimeout: p.proxies.idleTimeout,
+		ProxyProtocol: p.proxies.protocol, IdleTimeout: p.proxies.idleTimeout, NoShopPage: !p.shopPage,
 	}
 }
 

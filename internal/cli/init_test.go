@@ -82,6 +82,9 @@ func TestInitOneNode(t *testing.T) {
 	if c := mustConfig(t, "", environ...); c.Customers.Key == nil || len(c.APIKeys.Names()) != 2 || len(c.Checkout.WebhookSecrets) != 1 {
 		t.Errorf("the settings lack a secret: %q", environ)
 	}
+	if !mustConfig(t, "", environ...).Public.NoShopPage {
+		t.Errorf("the settings leave the fictional shop on: %q", environ)
+	}
 }
 
 func TestInitIgnoresTheRegionVariable(t *testing.T) {

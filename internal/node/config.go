@@ -125,6 +125,7 @@ type Public struct {
 	DevHosts       loopback.Hosts // host names besides localhost that loopback listeners accept
 	ProxyProtocol  bool           // Guard.Proxies may send a PROXY protocol header
 	IdleTimeout    time.Duration  // how long a client connection stays open between requests
+	NoShopPage     bool           // respond to / with 404, instead of the fictional shop
 }
 
 // Cluster configures a node's membership in a region, and replication between regions.

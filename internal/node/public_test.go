@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -11,6 +13,26 @@ import (
 
 	"cartd/internal/ops/status"
 )
+
+func TestShopPage(t *testing.T) {
+	for _, test := range []struct {
+		off  bool
+		path string
+		want int
+	}{
+		{false, "/", http.StatusOK},
+		{true, "/?cart=x", http.StatusNotFound},
+		{true, "/docs", http.StatusOK},
+		{true, "/cartd.js", http.StatusOK},
+	} {
+		c := Config{Public: Public{NoShopPage: test.off}}
+		w := httptest.NewRecorder()
+		c.withPages(http.NotFoundHandler()).ServeHTTP(w, httptest.NewRequest(http.MethodGet, test.path, nil))
+		if w.Code != test.want {
+			t.Errorf("%+v: got status %d", test, w.Code)
+		}
+	}
+}
 
 // Shoppers behind an unknown CDN, which is behind a TCP balancer, appear in status without changing its verdict.
 func TestSharedAddressBehindProxies(t *testing.T) {

@@ -89,7 +89,7 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 		n.metrics.MustRegister(metrics.Certificate(c.Public.Certificate.Expires))
 	}
 	n.serving.Store(true)
-	site := api.LimitPages(o, web.Handler(web.Options{Prices: c.Dev, SampleShop: c.Shop.Sample != nil}, api.New(o)))
+	site := api.LimitPages(o, c.withPages(api.New(o)))
 	if c.Dev {
 		site = c.Public.restrictHosts(public, c.Listen, site)
 	}
@@ -99,6 +99,18 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	guarded := edge.Guard(n.public, public, c.Public.edgeOptions(log))
 	n.metrics.MustRegister(metrics.Listener(guarded))
 	n.runServer(guarded, n.public)
+}
+
+// withPages serves the web pages and /cartd.js, and passes all other requests to next.
+func (c *Config) withPages(next http.Handler) http.Handler {
+	pages := web.Handler(web.Options{Prices: c.Dev, SampleShop: c.Shop.Sample != nil}, next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c.Public.NoShopPage && r.URL.Path == "/" {
+			next.ServeHTTP(w, r)
+			return
+		}
+		pages.ServeHTTP(w, r)
+	})
 }
 
 // Memory budgets, in bytes, for responses that clients are slow to read: in total, and per client network.

@@ -77,7 +77,10 @@ CARTD_JOIN=%s
 
 `, nodeFile, p.Region, p.installed(clusterKeysFile), quote(strings.Join(seeds, ",")))
 	}
-	b.WriteString(`# The storefront's origin, and the load balancer in front of the node.
+	b.WriteString(`# Do not serve the fictional shop at /. Remove this line before a rollback to 0.3.0, which rejects it.
+CARTD_SHOP_PAGE=false
+
+# The storefront's origin, and the load balancer in front of the node.
 #CARTD_CORS_ORIGIN=https://shop.example
 #CARTD_TRUSTED_PROXY=10.0.0.0/8
 
