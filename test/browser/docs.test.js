@@ -78,5 +78,6 @@ inBrowser('the example of every route runs', {}, async (page) => {
     const stream = command.includes(' -N ') ? '--max-time 1 || true' : '';
     const response = execFileSync('sh', ['-uc', `${command} --silent --include --noproxy '*' ${stream}`], { env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' });
     assert.match(response, /^HTTP\/1.1 2/, `${id}:\n${command}\n${response}`);
+    if (command.includes('"sku"')) assert.doesNotMatch(response, /"unit_price":null/, `${id} names a product that the sample shop lacks`);
   }
 });

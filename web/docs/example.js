@@ -54,12 +54,13 @@ export function exampleOf(spec, path, method) {
   ];
   const media = resolve(spec, operation.requestBody)?.content['application/json'];
   const body = media && sampleOf(spec, media);
+  const hasBody = Object.keys(body ?? {}).length > 0;
   const streams = resolve(spec, operation.responses[200])?.content?.['text/event-stream'];
 
   const command = [
     ['curl', streams && '-N', method !== 'get' && `-X ${method.toUpperCase()}`, `"${url}"`].filter(Boolean).join(' '),
     ...headers.map((header) => `-H "${header}"`),
-    ...(body === undefined ? [] : ['-H "Content-Type: application/json"', `-d ${bodyArgument(body)}`]),
+    ...(hasBody ? ['-H "Content-Type: application/json"', `-d ${bodyArgument(body)}`] : []),
   ].join(' \\\n  ');
   return { command, variables: [...new Set(command.match(/\$\w+/g))] };
 }
