@@ -30,6 +30,14 @@ async function logInUntil(/** @type {Page} */ page, /** @type {string} */ name, 
   return eventually(async () => held ?? assert.fail(`the page has not requested ${url}`));
 }
 
+inBrowser('the total is aligned with the amounts above it, and the login field has a visible label', {}, async (page) => {
+  await page.goto('/');
+  await press(page, 'Add Enamel mug');
+  await expectText(cart(page), /Your name .*Total €18\.90/);
+  const edges = await cart(page).locator('.sums dd, .total output').evaluateAll((all) => all.map((each) => Math.round(each.getBoundingClientRect().right)));
+  assert.equal(new Set(edges).size, 1, `right edges: ${edges}`);
+});
+
 inBrowser('a login merges the guest cart into the customer cart in all tabs', {}, async (page) => {
   const logIn = async () => {
     await logInAs(page, 'Zoë');

@@ -265,6 +265,20 @@ inBrowser('the last request can be copied, and counts once when it is run', { ..
   await checkAccessibility(page, 'request');
 });
 
+inBrowser('on a phone, no bar covers Buy, and a region that is cut off stands out', phone, async (page) => {
+  await open(page);
+  await guide(page).getByRole('button', { name: 'Cut Europe off' }).click();
+  await page.getByRole('button', { name: `Reconnect ${eu}` }).waitFor();
+  const frames = await page.locator('.region').evaluateAll((all) => all.map((each) => getComputedStyle(each, '::before').borderTopStyle));
+  assert.deepEqual(frames, ['dashed', 'none', 'none']);
+
+  const buy = region(page, eu).getByRole('button', { name: 'Buy' });
+  await eventually(async () => {
+    await buy.evaluate((button) => scrollBy(0, button.getBoundingClientRect().bottom + 2 - innerHeight));
+    await expectInViewport(buy);
+  });
+});
+
 inBrowser('a phone shows all quantities of a line that differs', phone, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);

@@ -61,7 +61,7 @@ export function Account(/** @type {{ replica: Replica }} */ { replica }) {
     <form class="account" onSubmit=${submit}>
       ${customer.value
         ? html`<span>${onCustomerCart ? 'Logged' : 'Logging'} in as <bdi>${customer.value}</bdi></span>`
-        : html`<input class="field" name="name" aria-label="Your name" placeholder="Your name" defaultValue="Mia" required pattern=".*\\S.*" maxlength="24" />`}
+        : html`<label>Your name <input class="field" name="name" defaultValue="Mia" required pattern=".*\\S.*" maxlength="24" /></label>`}
       <button>${customer.value ? 'Log out' : 'Log in'}</button>
     </form>`;
 }

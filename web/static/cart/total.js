@@ -24,12 +24,11 @@ export function Total({ replica, till, aside, buy, children }) {
     <div class="foot">
       ${!empty && children}
       ${!empty && (adjustments.length > 0 || (!total.value && (lastQuote.value?.total === null || !quoting.value || saving.value === 'repeating'))) && html`
-        <${Sums} subtotal=${cart.value?.subtotal} adjustments=${adjustments} outdated=${!quote.value} />`}
+        <${Sums} subtotal=${quote.value?.subtotal ?? cart.value?.subtotal} adjustments=${adjustments} outdated=${!quote.value} />`}
       <div aria-live="polite"><${Messages} messages=${messages} lines=${lines.value} /></div>
       ${lines.value && html`
         <div class="total">
-          <span>Total</span>
-          <output>${total.value || (quoting.value ? '…' : 'unknown')}</output>
+          <p><span>Total</span><output>${total.value || (quoting.value ? '…' : 'unknown')}</output></p>
           <button class="quiet" aria-disabled=${empty} onClick=${() => empty || replica.clear()}>Clear</button>
           ${quoteStatus.value === 'outdated'
             ? html`<button onClick=${() => replica.requote()}>Update the total</button>`

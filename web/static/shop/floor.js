@@ -28,11 +28,12 @@ export function Floor({ columns, customer, children }) {
   const asking = all.find(({ region }) => region.name === address.value.searchParams.get('in'));
   const buyers = sharing.value.length;
   return html`
+    <div aria-live="polite">${children}</div>
     <div aria-live="polite">
-      ${children}
       <${MergeReceipt} columns=${columns} />
       ${!columns.receipt.value && html`<${PurchaseReceipt} purchase=${purchase} />`}
     </div>
+    ${all.length > 1 && html`<${Dots} columns=${columns} regions=${regions} />`}
     <div class=${`regions ${all.length > 3 ? 'many' : ''}`} ref=${regions} style=${{ '--rows': rows }}>
       ${all.map((column) => html`<${Region} key=${column.region.name} column=${column} columns=${columns} customer=${customer} />`)}
     </div>
@@ -41,7 +42,6 @@ export function Floor({ columns, customer, children }) {
     <${BackEnd} guided=${!customer} />
     <${Timeline} columns=${columns} />
     <${Requests} />
-    ${all.length > 1 && html`<${Dots} columns=${columns} regions=${regions} />`}
     ${why && html`<${Why} cart=${(asking ?? all[0]).cart.value} line=${why} region=${asking?.region} title=${columns.known.get(why)?.title} />`}`;
 }
 
@@ -59,8 +59,8 @@ function Dots(/** @type {{ columns: Columns, regions: { current: HTMLElement | n
   }, []);
   return html`
     <nav class="dots" aria-label="Regions">
-      ${columns.map(({ region }, i) => html`
-        <button key=${region.name} aria-current=${i === shown.value} aria-label=${region.title} onClick=${() => reveal(region)}>
+      ${columns.map(({ region, cut }, i) => html`
+        <button key=${region.name} class=${cut.value && 'cut'} aria-current=${i === shown.value} aria-label=${region.title} onClick=${() => reveal(region)}>
           <${Badge} region=${region} />
         </button>`)}
       <b>${columns[shown.value].region.title}</b>

@@ -62,7 +62,7 @@ function Steps(/** @type {{ chapter: Chapter }} */ { chapter }) {
     if (last) remember();
     const { column, look } = steps[step] ?? {};
     const shown = column && reveal(column.region);
-    if (look) scrollDownTo(shown?.querySelector(look));
+    if (look) scrollClearOfGuide(shown?.querySelector(look));
   }, [step, chapter]);
   if (step < 0) return null;
 
@@ -81,9 +81,12 @@ function Steps(/** @type {{ chapter: Chapter }} */ { chapter }) {
     </div>`;
 }
 
-/** Scrolls until an element ends above the floating guide. `scrollIntoView` would interrupt the sideways scroll to its region. */
-function scrollDownTo(/** @type {Element | null | undefined} */ element) {
-  const guide = document.querySelector('.guide')?.getBoundingClientRect();
-  const hidden = element && guide ? element.getBoundingClientRect().bottom + 8 - guide.top : 0;
-  if (hidden > 0) scrollBy(0, hidden);
+/** Scrolls an element into view, clear of the guide. `scrollIntoView` would interrupt the sideways scroll to its region. */
+function scrollClearOfGuide(/** @type {Element | null | undefined} */ element) {
+  const guide = document.querySelector('.guide');
+  if (!element || !guide) return;
+  const onTop = getComputedStyle(guide).position !== 'fixed';
+  const limit = onTop ? innerHeight : guide.getBoundingClientRect().top;
+  const hidden = element.getBoundingClientRect().bottom + 8 - limit;
+  if (hidden > 0 || onTop) scrollBy(0, hidden);
 }
