@@ -29,3 +29,17 @@ inBrowser('the page sells its own products and those of the catalog, at the tota
   await press('Pay €54.80');
   await expectText(cart, /Order 1 €54\.80/);
 });
+
+inBrowser('the page shows the prices and the subtotal of a quote', {}, async (page) => {
+  await page.route('**/quote', async (route) => {
+    const response = await route.fetch();
+    const json = await response.json();
+    const unit_price = { amount: 3000, currency: 'EUR' };
+    Object.assign(json.quote, { subtotal: unit_price, prices: [{ line_item_id: json.line_items[0].id, unit_price }] });
+    await route.fulfill({ response, json });
+  });
+  await page.goto('/');
+  await page.getByRole('button', { name: 'Add Teapot' }).click();
+  await expectText(page.getByRole('region', { name: 'Your cart' }), /Teapot €30\.00.*Subtotal €30\.00/);
+  await page.unrouteAll({ behavior: 'wait' });
+});

@@ -207,7 +207,8 @@ export class Replica {
       this.quote.value = currentQuote;
       if (currentQuote || current.line_items.length === 0) this.lastQuote.value = currentQuote;
       this.quoteStatus.value = this.#quotes?.status ?? 'loading';
-      this.lines.value = current.line_items.map(lineOf);
+      const quoted = new Map(currentQuote?.prices?.map(({ line_item_id, unit_price }) => [line_item_id, unit_price]));
+      this.lines.value = current.line_items.map(lineOf).map((line) => ({ ...line, price: quoted.get(line.id) ?? line.price }));
       this.unsaved.value = retrying ? pending.map(({ sku = '', options }) => keyOf({ sku, options: options ?? {} })) : [];
       this.saving.value = pending.length === 0 ? '' : retrying ? 'repeating' : 'saving';
     });
