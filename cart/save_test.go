@@ -33,6 +33,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		wantReason(t, (<-lost).err, rules.NotDurable)
 		c.want("A=1")
 		other.do(addN("B", 1))
+		synctest.Wait() // a write returns before the committer has finished its batch
 		if stats := s.Stats(); stats.RefusedCarts != 1 || !errors.Is(stats.RefusedBy, errRejected) || stats.Unsaved != 1 || stats.StalledBy != nil || s.Ready() != nil {
 			t.Errorf("got %+v, want one quarantined cart and a ready node", stats)
 		}
@@ -47,6 +48,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 		c.do(addN("C", 1))
 		c.want("A=2 C=1")
+		synctest.Wait()
 		if stats := s.Stats(); stats.RefusedCarts != 0 || stats.RefusedBy != nil || stats.Unsaved != 0 {
 			t.Errorf("got %+v, want no quarantined or unsaved cart", stats)
 		}
