@@ -53,14 +53,16 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 		synctest.Wait()
 		makeAllIdle(s)
 		s.Keep(noSlots, allSlots)
-		db.put(x.id, x.states[2])
 		s.Keep(allSlots, noSlots)
+		synctest.Wait() // or the scan of the regained slot could find the change, and refresh the cart
+		db.put(x.id, x.states[2])
 		s.table.Wake(x.id) // wake it as a peer's delta would, without a refresh
 		makeAllIdle(s)
 		if !isIdle(s, x.id) {
 			t.Fatal("the cart is not idle")
 		}
 		x.client(t, s).want("A=2")
+		synctest.Wait()
 		makeAllIdle(s)
 		s.table.Wake(x.id)
 		if inspect(s, x.id).NonOwned {
