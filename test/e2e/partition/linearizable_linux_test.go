@@ -35,7 +35,7 @@ var linearCheckouts = flag.Int64("checkouts", 40, "minimum number of checkouts t
 
 // TestCheckoutsAreLinearizable checks concurrent checkouts against salesModel while nodes are killed and two regions
 // are partitioned. Each buyer has three tabs that edit carts, log in, open, complete and cancel checkouts, and start
-// and fail payment attempts at random nodes.
+// and fail payment attempts at random nodes. Meanwhile, other shoppers compete for holds, as holdsModel specifies.
 func TestCheckoutsAreLinearizable(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -50,6 +50,12 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 			}
 		})
 	}
+	var rushes [][]porcupine.Operation
+	shopping.Go(func() {
+		for !closing.Load() && !t.Failed() {
+			rushes = append(rushes, runRush(t, m.asBackEnd))
+		}
+	})
 	t.Cleanup(shopping.Wait)
 	kills := m.injectFaults(*linearCheckouts)
 	closing.Store(true)
@@ -69,7 +75,19 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 			outcomes[call.verb+": "+call.outcome]++
 		}
 	}
-	t.Logf("%d checkouts, %d kills and partitions: %v", m.opened.Load(), kills, outcomes)
+	for _, history := range rushes {
+		if !porcupine.CheckOperations(holdsModel, history) {
+			t.Fatalf("holds are not linearizable: %+v", history)
+		}
+		for _, o := range history {
+			call := o.Input.(holdCall)
+			outcomes[call.verb+" with a hold: "+call.outcome]++
+		}
+	}
+	t.Logf("%d checkouts, %d rushes, %d kills and partitions: %v", m.opened.Load(), len(rushes), kills, outcomes)
+	if outcomes["pay with a hold: pending"] == 0 {
+		t.Error("no hold was taken")
+	}
 	if outcomes["complete: completed"] == 0 {
 		t.Error("nothing was sold")
 	}

@@ -7,4 +7,5 @@ func TestEditsFitTheSources(t *testing.T) {
 	t.Run("future", func(t *testing.T) { Future(t) })
 	t.Run("crashing", func(t *testing.T) { Crashing(t) })
 	t.Run("soak", func(t *testing.T) { Soak(t, true) })
+	t.Run("broken holds", func(t *testing.T) { BrokenHolds(t) })
 }
