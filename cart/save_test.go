@@ -349,11 +349,14 @@ func TestChangesDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
-		c := createUnsaved(t, s, peers)
+		c := create(t, s, addN("A", 1)) // createUnsaved would leave fragments, which may be committed first
+		add := c.begin("", addN("A", 1))
+		peers.acknowledge(len(peers.sent) - 1)
+		wantResponse(t, add, "A=2")
 		entered, release := db.blockCommits()
 		<-entered
-		add := c.begin("", addN("A", 1))
-		peers.acknowledge(1)
+		add = c.begin("", addN("A", 1))
+		peers.acknowledge(len(peers.sent) - 1)
 		wantResponse(t, add, "A=3")
 		release()
 		synctest.Wait()
