@@ -24,26 +24,35 @@ import (
 func TestLedgerRoundTrips(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
-	if opening, completing := ledgerRoundTrips(t); opening != 2 || completing != 2 {
-		t.Errorf("opening takes %d round trips and completing takes %d, want 2 each", opening, completing)
+	for opening, want := range map[string]roundTrips{
+		"":            {opening: 2, paying: 2, completing: 2},
+		holdOn("key"): {opening: 3, paying: 3, completing: 2},
+	} {
+		if got := ledgerRoundTrips(t, opening); got != want {
+			t.Errorf("a sale that opens with %q takes the round trips %+v, want %+v", opening, got, want)
+		}
 	}
 }
 
-// ledgerRoundTrips counts, on the wire, the round trips to the ledger for opening and for completing a checkout. It
+type roundTrips struct{ opening, paying, completing int64 }
+
+// ledgerRoundTrips counts, on the wire, the round trips to the ledger for a sale that opens with the given body. It
 // returns the minimum over several sales, because background work is counted too.
-func ledgerRoundTrips(t testing.TB) (opening, completing int64) {
+func ledgerRoundTrips(t testing.TB, opening string) roundTrips {
 	var trips atomic.Int64
 	p := harness.Start(t, t.TempDir(), "--ledger-url", countRoundTrips(t, pgtest.New(t), &trips))
-	opening, completing = math.MaxInt64, math.MaxInt64
+	least := roundTrips{math.MaxInt64, math.MaxInt64, math.MaxInt64}
 	for range 20 {
-		u := harness.PurchaseOf(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", newCart))
+		u := harness.PurchaseOf(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", pricedCart))
 		trips.Store(0)
-		id := harness.Expect(t, http.StatusCreated, p, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
-		opening = min(opening, trips.Swap(0))
+		id := harness.Expect(t, http.StatusCreated, p, "POST", u.Path()+"/checkout", opening, u.Opening...).Cart.ID
+		least.opening = min(least.opening, trips.Swap(0))
+		harness.Expect(t, http.StatusCreated, p, "POST", "/v1/checkouts/"+id+"/payments", "")
+		least.paying = min(least.paying, trips.Swap(0))
 		harness.Expect(t, http.StatusOK, p, "POST", harness.CompletionPath(id), "{}")
-		completing = min(completing, trips.Load())
+		least.completing = min(least.completing, trips.Load())
 	}
-	return opening, completing
+	return least
 }
 
 // countRoundTrips starts a proxy for database and returns its URL. The proxy increments trips whenever a client sends

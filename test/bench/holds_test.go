@@ -5,9 +5,7 @@ package bench
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
-	"net/url"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -21,7 +19,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-const flashBuyers = 32
+const (
+	flashBuyers = 32
+	pricedCart  = `{"currency":"EUR","line_items":[{"sku":"SHOE","unit_price":{"amount":9900,"currency":"EUR"}}]}`
+)
 
 // BenchmarkHolds compares sales that all want one key with sales without holds, through a node with a PostgreSQL ledger.
 func BenchmarkHolds(b *testing.B) {
@@ -29,7 +30,7 @@ func BenchmarkHolds(b *testing.B) {
 	var res results
 	defer res.print()
 	start := func(b *testing.B) *pgtest.Server {
-		return pgtest.Start(b, "fsync=on", "synchronous_commit=on", "max_connections=200")
+		return pgtest.Start(b, "fsync=on", "synchronous_commit=on")
 	}
 
 	b.Run("near", func(b *testing.B) {
@@ -38,14 +39,15 @@ func BenchmarkHolds(b *testing.B) {
 	})
 	b.Run("synchronous", func(b *testing.B) {
 		pg := start(b)
-		pg.Standby(b)
+		pg.StandbyWith(b, pgtest.Options{Settings: []string{"fsync=on"}})
 		mustExec(b, pg.URL, "ALTER SYSTEM SET synchronous_standby_names = '*'")
 		mustExec(b, pg.URL, "SELECT pg_reload_conf()")
 		res.compareHolds(b, "one key, synchronous standby", pg.URL, pg.URL, 0)
 	})
 	b.Run("far", func(b *testing.B) {
 		pg := start(b)
-		res.compareHolds(b, "one key, ledger 40 ms away", pg.URL, delayed(b, pg.URL, 20*time.Millisecond), 0.7)
+		proxy := &delayProxy{b, "127.0.0.1", 20 * time.Millisecond, new(delayErrors)}
+		res.compareHolds(b, "one key, ledger 40 ms away", pg.URL, proxy.openDatabase(pg), 0.7)
 	})
 	b.Run("million", func(b *testing.B) {
 		pg := start(b)
@@ -89,9 +91,8 @@ func holdOn(key string) string {
 
 // salesPerSecond has each buyer create a cart, open a checkout with the given body, start a payment and complete it.
 func salesPerSecond(b *testing.B, p *harness.Process, opening string) float64 {
-	const cart = `{"currency":"EUR","line_items":[{"sku":"SHOE","unit_price":{"amount":9900,"currency":"EUR"}}]}`
 	return perSecond(func(int) {
-		u := harness.PurchaseOf(harness.Expect(b, http.StatusCreated, p, "POST", "/v1/carts", cart))
+		u := harness.PurchaseOf(harness.Expect(b, http.StatusCreated, p, "POST", "/v1/carts", pricedCart))
 		id := harness.Expect(b, http.StatusCreated, p, "POST", u.Path()+"/checkout", opening, u.Opening...).Cart.ID
 		harness.Expect(b, http.StatusCreated, p, "POST", "/v1/checkouts/"+id+"/payments", "")
 		harness.Expect(b, http.StatusOK, p, "POST", harness.CompletionPath(id), `{"attempt":1}`)
@@ -132,22 +133,6 @@ func perSecond(f func(buyer int)) float64 {
 	}
 	buyers.Wait()
 	return float64(calls.Load()) / time.Since(began).Seconds()
-}
-
-// delayed returns a URL that reaches database with a delay in each direction.
-func delayed(b *testing.B, database string, delay time.Duration) string {
-	parsed, err := url.Parse(database)
-	if err != nil {
-		b.Fatal(err)
-	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	proxy := &delayProxy{tb: b, delay: delay, late: new(delayErrors)}
-	proxy.relay(listener, "tcp", parsed.Host)
-	parsed.Host = listener.Addr().String()
-	return parsed.String()
 }
 
 func mustExec(b *testing.B, database, statement string, args ...any) {
