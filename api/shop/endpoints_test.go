@@ -164,3 +164,24 @@ func TestWebhook(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestQuoteWithPricesAndInvoiceData(t *testing.T) {
+	e, _ := newEndpoints(secret)
+	h := e.Quote(func(_ context.Context, r shop.QuoteRequest) (q shop.QuoteResponse, _ error) {
+		for _, line := range r.Cart.LineItems {
+			if line.BackEndPrice == nil {
+				q.Prices = append(q.Prices, shop.Price{LineItemID: line.ID, UnitPrice: 0})
+			}
+		}
+		metadata := map[string]string{"exempt_in": (*r.Cart.BillingAddress.TaxID)[:2]}
+		q.Adjustments = []shop.Adjustment{{Type: shop.Tax, Label: "VAT", Metadata: &metadata}}
+		return q, nil
+	})
+	status, body := post(h, `{"type":"cart.quote","purpose":"checkout","cart":{
+		"line_items":[{"id":"mug"},{"id":"gift","back_end_price":true}],"billing_address":{"country":"AT","tax_id":"ATU00000000"}}}`)
+	const want = `{"adjustments":[{"type":"tax","label":"VAT","amount":0,"metadata":{"exempt_in":"AT"}}],` +
+		`"prices":[{"line_item_id":"mug","unit_price":0}]}`
+	if status != http.StatusOK || body != want {
+		t.Errorf("got %d %s, want %s", status, body, want)
+	}
+}
