@@ -12,9 +12,8 @@ import (
 // storeTrusted reports whether the stored state of a cart that is not in memory is known to be safe.
 //
 // In a cluster, a local store may contain a failed write that no other node has. A slot is therefore unverified at
-// startup, and is verified once anti-entropy has shown that enough peers have everything in it, or if its first scan
-// finds it empty. It then stays verified, even if those peers die, because carts with pending changes never leave
-// memory.
+// startup, and is verified once anti-entropy has shown that enough peers have everything in it. It then stays verified,
+// even if those peers die, because carts with pending changes never leave memory.
 func (t *Table) storeTrusted(id rules.ID) bool {
 	if t.Mode.CommitIsSafe() {
 		return true
