@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
@@ -48,8 +47,10 @@ func onSQLite(t *testing.T) shop {
 	return newShop(t, l, err)
 }
 
+// onPostgres opens a ledger that retains nothing for a failover. Tests purge at future dates, which deletes recent sales and
+// would look like a rollback.
 func onPostgres(t *testing.T) shop {
-	l, err := postgres.Open(t.Context(), pgtest.New(t), postgres.Options{Options: sqlledger.Options{Webhooks: true}, Lag: time.Minute})
+	l, err := postgres.Open(t.Context(), pgtest.New(t), postgres.Options{Options: sqlledger.Options{Webhooks: true}})
 	return newShop(t, l, err)
 }
 
