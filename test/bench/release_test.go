@@ -42,21 +42,30 @@ func alternateMix(b *testing.B, programs [2]string) (perRequest [2]float64) {
 		systems[i] = system{[]*harness.Process{node}, []storeServer{server}}
 		loads[i] = load{tb: b, targets: targetsOf(node)}
 		loads[i].prepare(benchCarts)
-		loads[i].closedLoop(keyedMix, warmUp)
 	}
-	total := func(i int) float64 {
-		nodes, stores := systems[i].cpu(b)
-		return nodes + stores
-	}
-	before := [2]float64{total(0), total(1)}
-	var completed [2]int64
-	for range turnsPerRound {
-		for i := range programs {
-			completed[i] += loads[i].closedLoop(keyedMix, time.Second).completed
+	takeTurns := func() (completed [2]int64) {
+		for range turnsPerRound {
+			for i := range programs {
+				completed[i] += loads[i].closedLoop(keyedMix, time.Second).completed
+			}
 		}
+		return completed
 	}
+	cpuSeconds := func() (seconds [2]float64) {
+		for i := range programs {
+			nodes, stores := systems[i].cpu(b)
+			seconds[i] = nodes + stores
+		}
+		return seconds
+	}
+
+	// The warm-up takes turns too. Otherwise only the second build would start with a backlog of unsaved carts.
+	takeTurns()
+	before := cpuSeconds()
+	completed := takeTurns()
+	after := cpuSeconds()
 	for i := range programs {
-		perRequest[i] = (total(i) - before[i]) * 1e6 / float64(completed[i])
+		perRequest[i] = (after[i] - before[i]) * 1e6 / float64(completed[i])
 		systems[i].kill(b)
 	}
 	return perRequest
