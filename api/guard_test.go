@@ -18,6 +18,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/testutil/property"
 )
 
 func guarded(g Guard) func(*Options, *cart.Options) {
@@ -59,7 +60,7 @@ func TestClientAddr(t *testing.T) {
 
 // A client cannot spoof its address with X-Forwarded-For.
 func TestClientCannotChooseItsAddress(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		lines := rapid.SliceOf(rapid.OneOf(
 			rapid.String(), rapid.SampledFrom([]string{"10.0.0.1", "203.0.113.9", ",", "10.0.0.1, 10.0.0.2", "::1", "[::1]:80"}),
 		)).Draw(t, "lines")

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"cartd/cart"
+	"cartd/internal/testutil"
 )
 
 func TestShoppersWhoShareAnAddress(t *testing.T) {
@@ -66,7 +66,7 @@ func TestSharingDetectorIsBounded(t *testing.T) {
 			if d.add(office, shopper) {
 				t.Fatal("shoppers outside the window were counted")
 			}
-			time.Sleep(2 * sharingWindow / manyShoppers)
+			testutil.Sleep(2 * sharingWindow / manyShoppers)
 		}
 		for i := range 3 * maxSuspects {
 			d.add(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1)

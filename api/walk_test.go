@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,18 +21,14 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"cartd/cart"
+	"cartd/internal/testutil"
 )
 
 // TestWalk tests every operation, parameter, media type, field and bound in the OpenAPI document, with valid and barely
 // invalid values. Two clients send the requests concurrently, in an order that the seed determines. Valid requests must
 // be accepted and all others rejected.
 func TestWalk(t *testing.T) {
-	seed := rand.Uint64()
-	if text := os.Getenv("SEED"); text != "" {
-		if _, err := fmt.Sscan(text, &seed); err != nil {
-			t.Fatal(err)
-		}
-	}
+	seed := testutil.Seed(t)
 	doc, err := loadDocument()
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +43,7 @@ func TestWalk(t *testing.T) {
 	})
 	trials := trialsOf(t, doc)
 	w.Shuffle(len(trials), func(i, j int) { trials[i], trials[j] = trials[j], trials[i] })
-	t.Logf("SEED=%d, %d trials", seed, len(trials))
+	t.Logf("%d trials", len(trials))
 
 	var undecided []trial
 	for pair := range slices.Chunk(trials, 2) {

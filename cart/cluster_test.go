@@ -17,14 +17,14 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // Clients send random commands to random nodes while links are cut, messages are delayed and lost, the database has
 // outages, and one node dies. Every acknowledged add must count exactly once, clients must read their own writes, and
 // all nodes must converge.
 func TestClusterUnderFaults(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	for _, o := range []struct {
 		name   string
 		shared bool
@@ -60,7 +60,7 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 	for range 4 {
 		g.join()
 	}
-	time.Sleep(time.Millisecond)
+	testutil.Sleep(time.Millisecond)
 	var clients []*client
 	for i := range carts {
 		clients = append(clients, create(t, g.nodes[i%len(g.nodes)].s))
@@ -280,7 +280,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 		for _, resident := range []bool{false, true} {
 			t.Run(fmt.Sprint(o.name, ", in memory ", resident), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
+					g := newTestCluster(t, testutil.Seed(t), Options{Tolerate: o.tolerate})
 					if o.shared {
 						g.store = newFakeStore()
 					}
@@ -289,7 +289,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 					for range o.nodes {
 						g.join()
 					}
-					time.Sleep(time.Second)
+					testutil.Sleep(time.Second)
 					if o.away {
 						g.store.failCommits(store.ErrUnavailable)
 						g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
@@ -300,7 +300,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 					for range 20 {
 						c := create(t, g.nodes[0].s)
 						if resident {
-							time.Sleep(100 * time.Millisecond)
+							testutil.Sleep(100 * time.Millisecond)
 							c.at(g.nodes[1].s).read()
 						}
 						clients, want = append(clients, c), append(want, 3)
@@ -311,9 +311,9 @@ func TestCartsOfADeadNode(t *testing.T) {
 					}
 					writing.Wait()
 					g.kill(g.nodes[0])
-					time.Sleep(readableIn / 2)
+					testutil.Sleep(readableIn / 2)
 					g.repairAll() // the dead node's last watermark may have reached only one peer
-					time.Sleep(readableIn / 2)
+					testutil.Sleep(readableIn / 2)
 					g.wantReadable(clients, want)
 				})
 			})
@@ -332,13 +332,13 @@ func TestClusterRestart(t *testing.T) {
 		for _, asked := range []bool{false, true} { // whether carts are read before there is a quorum
 			t.Run(fmt.Sprint(o.name, ", early reads ", asked), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
+					g := newTestCluster(t, testutil.Seed(t), Options{Tolerate: o.tolerate})
 					defer g.stop()
 					g.fixedDelay = true
 					for range o.nodes {
 						g.join()
 					}
-					time.Sleep(time.Second)
+					testutil.Sleep(time.Second)
 					var clients []*client
 					var want []int64
 					for i := range 20 {
@@ -346,14 +346,14 @@ func TestClusterRestart(t *testing.T) {
 						c.do(addN("A", 2))
 						clients, want = append(clients, c), append(want, 2)
 					}
-					time.Sleep(time.Second)
+					testutil.Sleep(time.Second)
 					before := g.liveNodes()
 					for _, n := range before {
 						g.kill(n)
 					}
 					for i, n := range before[:o.tolerate+1] {
 						again := g.joinWith(n.store.fakeStore)
-						time.Sleep(time.Second)
+						testutil.Sleep(time.Second)
 						for _, c := range clients {
 							if _, err := again.s.Read(t.Context(), c.id, c.access(), nil); asked && i < o.tolerate && err == nil {
 								t.Fatalf("%d of %d nodes serve a write that may have failed", i+1, o.nodes)
@@ -364,10 +364,10 @@ func TestClusterRestart(t *testing.T) {
 						}
 					}
 					g.repairAll()
-					time.Sleep(readableIn)
+					testutil.Sleep(readableIn)
 					g.wantReadable(clients, want)
 					g.kill(g.liveNodes()[0])
-					time.Sleep(readableIn)
+					testutil.Sleep(readableIn)
 					g.wantReadable(clients, want)
 				})
 			})

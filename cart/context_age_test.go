@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // contextOfLostCart returns the context of a customer cart that was written at the given time, and that no node has.
@@ -61,7 +62,7 @@ func TestContextOfPurgedCartInCluster(t *testing.T) {
 		check(expired, current, undated)
 		executeAsAnn(t, s, id, addN("A", 1))
 		check(expired, current, undated)
-		time.Sleep(2 * creationLag)
+		testutil.Sleep(2 * creationLag)
 		check(undated, current)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 var annAccess = Access{Customer: "ann"}
@@ -96,7 +97,7 @@ func TestResidentCustomerCartIsCompacted(t *testing.T) {
 			guests = append(guests, guest.id)
 			mergeIntoAnnCart(t, s, guest)
 			executeAsAnn(t, s, id, remove("B"))
-			time.Sleep(time.Second)
+			testutil.Sleep(time.Second)
 		}
 		wantAnnCart(t, s, id, "A=1")
 		state := db.state(id)
@@ -165,10 +166,10 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 		s, id := startWithCustomers(t, db, Options{})
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		db.put(guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
 		s, _ = startWithCustomers(t, db, Options{})
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		wantAnnCart(t, s, id, "B=2")
 
 		var calls atomic.Int64
@@ -179,7 +180,7 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 			}
 			return nil
 		}})
-		time.Sleep(5 * time.Second)
+		testutil.Sleep(5 * time.Second)
 		if !db.state(guest.id).Erased || calls.Load() != 2 {
 			t.Errorf("got the guest cart %+v after %d calls of GuestErased, want a tombstone after 2", db.state(guest.id), calls.Load())
 		}

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 func TestPeerAcknowledgements(t *testing.T) {
@@ -49,7 +50,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 		}
 		peers.acknowledge(0) // a late acknowledgement
 		peers.acknowledge(4)
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		if r := inspect(c.s, c.id); !r.Clean {
 			t.Error("the cart is dirty after the commit")
 		}
@@ -161,8 +162,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		write := c.begin("k", addN("A", 1))
-		time.Sleep(100 * time.Millisecond)
-		synctest.Wait()
+		testutil.Sleep(100 * time.Millisecond)
 		if linesOf(db.state(c.id)) != "A=2" {
 			t.Error("the write is not in the local store")
 		}
@@ -190,20 +190,17 @@ func TestPendingWritesAreResent(t *testing.T) {
 		c := x.client(t, s)
 		for range 2 {
 			write := c.begin("", addN("A", 1))
-			time.Sleep(giveUpAfter + 2*flushTick)
-			synctest.Wait()
+			testutil.Sleep(giveUpAfter + 2*flushTick)
 			wantReason(t, (<-write).err, rules.NotDurable)
 		}
 		c.want("A=1")
-		time.Sleep(resendAfter + 3*flushTick)
-		synctest.Wait()
+		testutil.Sleep(resendAfter + 3*flushTick)
 		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(inspect(s, c.id).Latest)) {
 			t.Fatalf("got %d payloads, want two deltas and then the whole cart", len(peers.sent))
 		}
 		peers.acknowledge(2)
 		c.want("A=3")
-		time.Sleep(2 * resendAfter)
-		synctest.Wait()
+		testutil.Sleep(2 * resendAfter)
 		if len(peers.sent) != 3 {
 			t.Error("a durable cart was resent")
 		}
@@ -272,8 +269,7 @@ func TestNonOwnerSavesAnUnconfirmedChangeWithoutItsBase(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 2)
 		peers.serveFetch(x.id, x.states[2])
 		deliver(t, s, x.id, payload(x.deltas[2]))
-		time.Sleep(3 * tick)
-		synctest.Wait()
+		testutil.Sleep(3 * tick)
 		if !s.Saved(x.id) {
 			t.Error("the change is still unsaved")
 		}
@@ -290,16 +286,16 @@ func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 			s := start(t, o)
 			if shared {
 				db.failCommits(store.ErrUnavailable)
-				time.Sleep(time.Second) // so that no commit counts as recent
+				testutil.Sleep(time.Second) // so that no commit counts as recent
 			}
 			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, whole(x.states[1]))
 			answer := x.client(t, s).begin("", addN("B", 1))
-			time.Sleep(spreadAfter - flushTick)
+			testutil.Sleep(spreadAfter - flushTick)
 			if len(peers.spreads()) > 0 {
 				t.Errorf("shared %t: the cart was spread while its owners may only be busy", shared)
 			}
-			time.Sleep(3 * flushTick)
+			testutil.Sleep(3 * flushTick)
 			spread := peers.spreads()
 			if len(spread) != 1 {
 				t.Fatalf("shared %t: got %d spread payloads, want 1", shared, len(spread))
@@ -330,13 +326,13 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 					defer db.failCommits(nil)
 				}
 				write := c.begin("", addN("B", 1))
-				time.Sleep(time.Millisecond)
+				testutil.Sleep(time.Millisecond)
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[2])); !held {
 					t.Fatal("the peer's change is not held")
 				}
 				peers.setPeers(0)
 				s.Lost(9)
-				time.Sleep(readableIn)
+				testutil.Sleep(readableIn)
 				wantReason(t, (<-write).err, rules.NotDurable)
 				c.want("A=2")
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[3])); !held {
@@ -360,8 +356,7 @@ func TestSafeChangesAreNotWatched(t *testing.T) {
 		peers := newFakeReplicator()
 		s := start(t, sharedOptions(newFakeStore(), peers))
 		createUnsaved(t, s, peers)
-		time.Sleep(hedgeAfter + 2*flushTick)
-		synctest.Wait()
+		testutil.Sleep(hedgeAfter + 2*flushTick)
 		if s.table.Inspect().Escalating() > 0 {
 			t.Error("a safe change is still watched")
 		}

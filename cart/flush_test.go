@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/internal/source"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // The first owner saves a cart after the flush pause, and further owners later. No owner saves a cart that a peer has
@@ -22,14 +23,12 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			peers.rank = rank
 			s := start(t, sharedOptions(db, peers))
 			c, other := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
-			time.Sleep(want - flushTick)
-			synctest.Wait()
+			testutil.Sleep(want - flushTick)
 			if db.state(c.id) != nil {
 				t.Errorf("owner %d saved before %v", rank, want)
 			}
 			s.Mark(9, other.id, watermark{stored: extentOf(other.read())}.encode())
-			time.Sleep(3 * flushTick)
-			synctest.Wait()
+			testutil.Sleep(3 * flushTick)
 			if got := db.state(c.id); got == nil || linesOf(got) != "A=2" {
 				t.Errorf("owner %d did not save within %v", rank, want)
 			}
@@ -39,8 +38,7 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			if r := inspect(s, other.id); !r.Clean {
 				t.Error("a cart that a peer saved is not clean")
 			}
-			time.Sleep(5 * time.Second)
-			synctest.Wait()
+			testutil.Sleep(5 * time.Second)
 			wantNothingUnsaved(t, s)
 		})
 	}
@@ -55,10 +53,9 @@ func TestCartsShareACommit(t *testing.T) {
 		s := start(t, sharedOptions(db, peers))
 		for range 10 {
 			createUnsaved(t, s, peers)
-			time.Sleep(flushEarly / 10)
+			testutil.Sleep(flushEarly / 10)
 		}
-		time.Sleep(minPause)
-		synctest.Wait()
+		testutil.Sleep(minPause)
 		wantNothingUnsaved(t, s)
 		n := 0
 		times.Range(func(any, any) bool { n++; return true })
@@ -96,13 +93,11 @@ func TestLostHolderExpeditesFlushes(t *testing.T) {
 		s.Lost(9)
 		release()
 		checkQueues(t, s)
-		time.Sleep(lossStagger - flushTick)
-		synctest.Wait()
+		testutil.Sleep(lossStagger - flushTick)
 		if db.state(c.id) != nil {
 			t.Error("the second owner saved before lossStagger had passed")
 		}
-		time.Sleep(3 * flushTick)
-		synctest.Wait()
+		testutil.Sleep(3 * flushTick)
 		if db.state(c.id) == nil || db.state(x.id) == nil || linesOf(db.state(busy.id)) != "A=3" {
 			t.Error("changes that the lost holder may have had are not saved")
 		}
@@ -130,14 +125,12 @@ func TestFlush(t *testing.T) {
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(2)
 		wantResponse(t, add, "A=3")
-		time.Sleep(time.Second)
-		synctest.Wait()
+		testutil.Sleep(time.Second)
 		if done.Load() {
 			t.Fatal("Flush returned before the commit")
 		}
 		release()
-		time.Sleep(5 * flushTick) // for both commits, and for Flush to notice them
-		synctest.Wait()
+		testutil.Sleep(5 * flushTick) // for both commits, and for Flush to notice them
 		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
 			t.Error("Flush has not returned, or not everything is saved")
 		}
@@ -156,7 +149,7 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 		go func() { flushed <- s.Flush(t.Context()) }()
 		<-entered
 		peers.handedOver.Store(false)
-		time.Sleep(10 * giveUpAfter)
+		testutil.Sleep(10 * giveUpAfter)
 		select {
 		case err := <-flushed:
 			t.Fatalf("Flush returned %v before the write was handed over", err)

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // testFollower adds assertions to a Follower.
@@ -123,7 +124,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		db.put(x.id, x.states[1])
 		f := x.client(t, s).follow(t, "A=1")
 		f.wantNothing()
-		time.Sleep(3 * idleTicks * tick)
+		testutil.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, x.id) {
 			t.Error("the cart is not idle")
 		}
@@ -134,7 +135,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		f.want("A=2")
 
-		time.Sleep(3 * idleTicks * tick) // until the cart is saved
+		testutil.Sleep(3 * idleTicks * tick) // until the cart is saved
 		if !evictOne(s, x.id) {
 			t.Fatal("the cart cannot be evicted")
 		}
@@ -165,7 +166,7 @@ func TestFollowersOfALostSlot(t *testing.T) {
 			t.Errorf("the subscription ended after %v, want 500ms", waited)
 		}
 		db.put(x.id, x.states[2])
-		time.Sleep(3 * tick)
+		testutil.Sleep(3 * tick)
 		f = c.follow(t, "A=2") // a non-owner yields only the current state
 		f.wantEnd(rules.Unavailable)
 	})

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // Deltas of a cart that is not resident are held as fragments. Adjoining ones are merged, and all are saved when due
@@ -28,13 +29,11 @@ func TestFragments(t *testing.T) {
 		}
 		checkMemory(t, s)
 		checkQueues(t, s)
-		time.Sleep(minPause - flushTick)
-		synctest.Wait()
+		testutil.Sleep(minPause - flushTick)
 		if db.state(x.id) != nil {
 			t.Error("the fragments were saved before they were due")
 		}
-		time.Sleep(3 * flushTick)
-		synctest.Wait()
+		testutil.Sleep(3 * flushTick)
 		if fragmentsOf(s, x.id) != 0 || s.Stats().Memory != 0 {
 			t.Errorf("%d fragments and %d bytes are left after the save", fragmentsOf(s, x.id), s.Stats().Memory)
 		}
@@ -62,8 +61,7 @@ func TestFragments(t *testing.T) {
 // No change is lost and no fragment is left over, in whatever order deltas arrive and the cart is loaded, evicted and
 // saved.
 func TestFragmentsInAnyOrder(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range underRace(25, 100) {
@@ -98,8 +96,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 				case 0:
 					_, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 				case 1:
-					time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
-					synctest.Wait()
+					testutil.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 				case 2:
 					evictOne(s, x.id)
 				}
@@ -153,8 +150,7 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 			}
 			checkMemory(t, s)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		testutil.Sleep(time.Second)
 		if fragmentsOf(s, x.id) != 0 || linesOf(db.state(x.id)) != "A=50" {
 			t.Errorf("got %d fragments and %q in the store, want none and A=50", fragmentsOf(s, x.id), linesOf(db.state(x.id)))
 		}

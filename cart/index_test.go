@@ -14,8 +14,7 @@ import (
 // end with equal digests, because a comparison corrects any wrong index entries. A node that starts later agrees with
 // them.
 func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	rounds := testutil.Size(10, 60)
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -108,7 +107,7 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) 
 		case 1:
 			evictOne(s, p.x.id)
 		case 2:
-			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
+			testutil.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
 			makeAllIdle(s)
 		}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 func TestUnusedCartsBecomeIdle(t *testing.T) {
@@ -23,7 +23,7 @@ func TestUnusedCartsBecomeIdle(t *testing.T) {
 		before := idle.read()
 		memory := s.Stats().Memory
 		for range 2 * idleTicks {
-			time.Sleep(tick)
+			testutil.Sleep(tick)
 			used.read()
 		}
 		if !isCartIdle(idle) || !isCartIdle(erased) || isCartIdle(used) {
@@ -63,13 +63,13 @@ func TestDirtyCartsStayAwake(t *testing.T) {
 		_, release := db.blockCommits()
 		defer release()
 		pending := c.begin("", addN("A", 1))
-		time.Sleep(3 * idleTicks * tick)
+		testutil.Sleep(3 * idleTicks * tick)
 		if isIdle(s, c.id) {
 			t.Error("a dirty cart is idle")
 		}
 		release()
 		wantResponse(t, pending, "A=1")
-		time.Sleep(3 * idleTicks * tick)
+		testutil.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, c.id) {
 			t.Error("a clean cart is not idle")
 		}
@@ -96,7 +96,7 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 		if s.Stats().Memory <= 20_000 || s.Stats().Evicted > 0 {
 			t.Fatalf("%+v", s.Stats())
 		}
-		time.Sleep(2 * tick)
+		testutil.Sleep(2 * tick)
 		if s.Stats().Memory > 20_000 {
 			t.Fatalf("%+v", s.Stats())
 		}

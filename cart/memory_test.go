@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
@@ -150,14 +149,14 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 		wantResponse(t, first, "A=1")
 		wantResponse(t, second, "A=2")
 		for range 1 { // before the commit
-			time.Sleep(3 * idleTicks * tick)
+			testutil.Sleep(3 * idleTicks * tick)
 			if !inspect(s, c.id).Awake {
 				t.Fatal("a dirty cart was evicted or made idle")
 			}
 			gates <- struct{}{}
 			synctest.Wait()
 		}
-		time.Sleep(2 * tick) // past the janitor's next tick
+		testutil.Sleep(2 * tick) // past the janitor's next tick
 		if s.table.Wake(c.id) {
 			t.Error("a clean cart above the budget was not evicted")
 		}

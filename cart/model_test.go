@@ -15,6 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 // model is a sequential reference implementation of one cart.
@@ -324,7 +325,7 @@ func checkResidents(t *rapid.T, s *Service, residents int64) {
 }
 
 func TestServiceAgainstAModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		m := &machine{
 			store: newFakeStore(), now: newClock(),
 			model: &model{quantity: map[string]int64{}, title: map[string]string{}, codes: map[string]bool{}},

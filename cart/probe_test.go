@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // monitoredStore implements store.Monitored, and counts the probes.
@@ -35,7 +36,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 		o := sharedOptions(db.fakeStore, newFakeReplicator())
 		o.Store = db
 		s := start(t, o)
-		time.Sleep(10*probeEvery + time.Millisecond)
+		testutil.Sleep(10*probeEvery + time.Millisecond)
 		if n := db.probes.Load(); n != 0 {
 			t.Errorf("%d probes of a responsive store", n)
 		}
@@ -50,7 +51,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 		}
 
 		db.responsive.Store(false)
-		time.Sleep(10 * probeEvery)
+		testutil.Sleep(10 * probeEvery)
 		if n := db.probes.Load(); n != 10 {
 			t.Errorf("%d probes of an unresponsive store in 10 intervals", n)
 		}

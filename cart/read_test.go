@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 type headerRendering string
@@ -95,7 +95,7 @@ func TestRendering(t *testing.T) {
 		c.do(addN("A", 2))
 		checkMemory(t, s)
 		want(3, 2)
-		time.Sleep(3 * idleTicks * tick)
+		testutil.Sleep(3 * idleTicks * tick)
 		checkMemory(t, s)
 		want(3, 3)
 		if _, err := s.Render(t.Context(), c.id, Access{}, nil, render); !isNotFound(err) {

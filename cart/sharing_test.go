@@ -15,6 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // database is a fakeStore with a lease record, for several standalone nodes.
@@ -141,7 +142,7 @@ func TestLoneNodeServesFromMemory(t *testing.T) {
 				t.Errorf("a new cart was read %d times; shared: %v", db.loadsOf(c.id), n.SharedWithin(time.Hour))
 			}
 			before := db.statements.Load()
-			time.Sleep(time.Minute + time.Millisecond)
+			testutil.Sleep(time.Minute + time.Millisecond)
 			if got := db.statements.Load() - before; got != 60 {
 				t.Errorf("an idle node sent %d statements for its lease in a minute, want 60", got)
 			}
@@ -155,14 +156,14 @@ func TestOverlappingDeploy(t *testing.T) {
 		db := newDatabase()
 		old := db.start(t)
 		c, idle := create(t, old.Service, addN("A", 1)), create(t, old.Service)
-		time.Sleep(lease.Interval / 10)
+		testutil.Sleep(lease.Interval / 10)
 
 		// The old node has not noticed the new one yet.
 		next := db.launch(t)
 		add := c.at(next.Service).begin("", addN("B", 1))
 		wantPending(t, add)
 		c.do(addN("A", 1))
-		time.Sleep(lease.Interval)
+		testutil.Sleep(lease.Interval)
 		wantResponse(t, add, "A=1 B=1")
 		c.want("A=2 B=1")
 
@@ -175,7 +176,7 @@ func TestOverlappingDeploy(t *testing.T) {
 		c.do(remove("B"))
 		old.stop()
 
-		time.Sleep(takeover)
+		testutil.Sleep(takeover)
 		c.at(next.Service).want("A=3")
 		idle.at(next.Service).want("C=1")
 		wantFromMemory(t, db, c.at(next.Service))
@@ -218,10 +219,10 @@ func TestReadsDuringAnOutageNeedALoneNode(t *testing.T) {
 		}
 		outage := func(during func()) {
 			n.link.cut.Store(true)
-			time.Sleep(time.Minute)
+			testutil.Sleep(time.Minute)
 			during()
 			n.link.cut.Store(false)
-			time.Sleep(lease.Interval)
+			testutil.Sleep(lease.Interval)
 		}
 		outage(func() { c.want("A=1") })
 		wantFromMemory(t, db, c)
@@ -230,7 +231,7 @@ func TestReadsDuringAnOutageNeedALoneNode(t *testing.T) {
 		stale.at(other.Service).do(addN("B", 1))
 		outage(func() { wantUnavailable(c) })
 		other.stop()
-		time.Sleep(takeover)
+		testutil.Sleep(takeover)
 		c.read()
 		outage(func() {
 			c.want("A=1")
@@ -296,7 +297,7 @@ func TestWriteDuringALoginAtAnotherNode(t *testing.T) {
 		db := newDatabase()
 		a, b := db.start(t), db.start(t)
 		guest := create(t, a.Service, addN("A", 1))
-		time.Sleep(time.Second) // the reviews at startup are over
+		testutil.Sleep(time.Second) // the reviews at startup are over
 		merged := make(chan struct{})
 		db.hookCommit(func(context.Context, []store.Change) error {
 			db.hookCommit(nil)
@@ -305,10 +306,10 @@ func TestWriteDuringALoginAtAnotherNode(t *testing.T) {
 		})
 		add := guest.begin("", addN("B", 1))
 		mergeIntoAnnCart(t, b.Service, guest)
-		time.Sleep(time.Second) // b has found nothing to repair
+		testutil.Sleep(time.Second) // b has found nothing to repair
 		close(merged)
 		wantResponse(t, add, "A=1 B=1")
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		wantAnnCart(t, b.Service, new(rules.CustomerKey).CartID("ann", "EUR", 0), "A=1 B=1")
 	})
 }
@@ -324,7 +325,7 @@ func TestEarlierReleaseOnTheSameDatabase(t *testing.T) {
 		c.do(addN("A", 1))
 		upgraded.want("A=2")
 		c.do(addN("A", 1))
-		time.Sleep(lease.WaryTime + lease.Interval)
+		testutil.Sleep(lease.WaryTime + lease.Interval)
 		upgraded.want("A=3")
 		wantFromMemory(t, db, upgraded)
 
@@ -340,7 +341,7 @@ func TestEarlierReleaseOnTheSameDatabase(t *testing.T) {
 
 // Nodes start, stop and lose their heartbeats at random, and failovers roll the record back.
 func TestAcknowledgedWritesAreVisibleAtAllNodes(t *testing.T) {
-	for seed := range uint64(underRace(2, 10)) {
+	for _, seed := range testutil.Seeds(t, underRace(2, 10)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { shareAtRandom(t, rand.New(rand.NewPCG(seed, 0))) })
 		})
@@ -367,7 +368,7 @@ func shareAtRandom(t *testing.T, random *rand.Rand) {
 		case 2:
 			n.link.noHeartbeat.Store(random.IntN(2) == 0)
 		case 3:
-			time.Sleep(time.Duration(random.Int64N(int64(takeover))))
+			testutil.Sleep(time.Duration(random.Int64N(int64(takeover))))
 		case 4:
 			failOver(db, nodes, time.Duration(random.Int64N(int64(takeover))))
 		default:
@@ -391,11 +392,11 @@ func failOver(db *database, nodes []*instance, lag time.Duration) {
 	db.mu.Lock()
 	copied := db.record
 	db.mu.Unlock()
-	time.Sleep(lag)
+	testutil.Sleep(lag)
 	for _, n := range nodes {
 		n.link.cut.Store(true)
 	}
-	time.Sleep(lease.Duration)
+	testutil.Sleep(lease.Duration)
 	db.mu.Lock()
 	db.record = copied
 	db.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // Many clients write to a few carts that do not all fit in memory, while commits sometimes fail and the janitor runs
@@ -27,8 +28,7 @@ func TestStress(t *testing.T) {
 		carts   = 6
 	)
 	rounds := underRace(40, 150)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		size := create(t, start(t, Options{Store: db}), addN("A", 1)).sizeOf()
@@ -117,8 +117,7 @@ func TestStress(t *testing.T) {
 		}
 		working.Wait()
 		db.hookCommit(nil)
-		time.Sleep(2 * commit.MaxRetryDelay)
-		synctest.Wait()
+		testutil.Sleep(2 * commit.MaxRetryDelay)
 		checkMemory(t, s)
 		if s.Stats().Evicted == 0 {
 			t.Error("nothing was evicted")
@@ -145,8 +144,7 @@ func TestStress(t *testing.T) {
 func TestKeepStress(t *testing.T) {
 	for _, shared := range []bool{true, false} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := testutil.Seed(t)
 			synctest.Test(t, func(t *testing.T) { testKeepStress(t, seed, shared) })
 		})
 	}
@@ -239,8 +237,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	if err := s.Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
-	time.Sleep(20 * time.Second)
-	synctest.Wait()
+	testutil.Sleep(20 * time.Second)
 	wantNothingLeft(t, s)
 	for k := range carts {
 		if got, want := quantityOf(db.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // loggingStore is a store.ChangeLog whose position is the number of entries. Only save writes to its log.
@@ -156,7 +157,7 @@ func TestIdleNodeReadsOnlyTheLog(t *testing.T) {
 			t.Error("the node is not ready after reading the log")
 		}
 		const idle = 10 * time.Minute
-		time.Sleep(idle + time.Second)
+		testutil.Sleep(idle + time.Second)
 		db.locked(func() {
 			if db.rows+db.lookups > 0 || db.reads > int((idle+2*logActiveFor)/idleLogEvery) {
 				t.Errorf("read %d versions, and the log %d times", db.rows+db.lookups, db.reads)
@@ -200,7 +201,7 @@ func TestLoggedChangeReachesAResidentCart(t *testing.T) {
 					db.save(rules.NewID(), f.states[1])
 				}
 				db.save(f.id, f.states[3])
-				time.Sleep(idleLogEvery)
+				testutil.Sleep(idleLogEvery)
 				wantUnits(t, s, f, 3)
 				if loads := db.allLoads(); loads > 3 {
 					t.Errorf("%d loads for one resident cart", loads)
@@ -227,7 +228,7 @@ func TestRefreshThatMissesALoggedChangeIsRepeatedOnce(t *testing.T) {
 						return nil
 					}
 				})
-				time.Sleep(logActiveFor)
+				testutil.Sleep(logActiveFor)
 				wantUnits(t, s, f, last)
 				if loads := db.allLoads() - before; loads != 2 {
 					t.Errorf("got %d loads, want 2", loads)
@@ -246,7 +247,7 @@ func TestKnownChangesCauseNoLoads(t *testing.T) {
 		deliver(t, s, f.id, payload(f.deltas[2]), payload(f.deltas[3]))
 		db.save(f.id, f.states[2])
 		s.Mark(1, f.id, watermark{stored: extentOf(f.states[2])}.encode())
-		time.Sleep(idleLogEvery)
+		testutil.Sleep(idleLogEvery)
 		if loads := db.loadsOf(f.id); loads != 1 {
 			t.Errorf("got %d loads, want 1", loads)
 		}
@@ -270,7 +271,7 @@ func TestChangeLoggedDuringALoadIsNotMissed(t *testing.T) {
 		})
 		wantUnits(t, s, f, 1)
 		db.put(f.id, f.states[2])
-		time.Sleep(idleLogEvery)
+		testutil.Sleep(idleLogEvery)
 		wantUnits(t, s, f, 2)
 	})
 }
@@ -294,13 +295,13 @@ func TestLostCommitsAreSavedAgain(t *testing.T) {
 				s, _ := startLogging(t, db)
 				f := residentAt(t, s, db)
 				db.save(late.id, tombstone)
-				time.Sleep(scanEvery + 5*time.Second)
+				testutil.Sleep(scanEvery + 5*time.Second)
 
 				db.rollBack(f.id, nil)
 				db.rollBack(early.id, early.states[1])
 				db.rollBack(late.id, late.states[1])
 				test.sign(db)
-				time.Sleep(test.within)
+				testutil.Sleep(test.within)
 				if db.state(f.id) == nil || !db.state(early.id).Erased || !db.state(late.id).Erased || s.Stats().Recovering {
 					t.Errorf("saved again: the cart %v, the erasure before startup %v, the later one %v; still recovering: %v",
 						db.state(f.id) != nil, db.state(early.id).Erased, db.state(late.id).Erased, s.Stats().Recovering)
@@ -319,11 +320,11 @@ func TestRestoredCartIsErasedAgainAfterALoad(t *testing.T) {
 		db.rollBack(f.id, f.states[1])
 		f.client(t, s).read()
 		db.incarnation.Add(1)
-		time.Sleep(2 * probeEvery)
+		testutil.Sleep(2 * probeEvery)
 		if _, err := f.client(t, s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); !isNotFound(err) {
 			t.Errorf("a write got %v, want not found", err)
 		}
-		time.Sleep(2 * maxPause)
+		testutil.Sleep(2 * maxPause)
 		if !db.state(f.id).Erased {
 			t.Error("the cart was not erased again in the store")
 		}
@@ -338,9 +339,9 @@ func TestRoutineComparisonIsPaced(t *testing.T) {
 			db.put(db.erasures[len(db.erasures)-1], &crdt.State{Erased: true})
 		}
 		startLogging(t, db)
-		time.Sleep(scanEvery)
+		testutil.Sleep(scanEvery)
 		db.locked(func() { db.lookups = 0 })
-		time.Sleep(scanEvery)
+		testutil.Sleep(scanEvery)
 		db.locked(func() {
 			if want := len(db.erasures) / 2; db.lookups < want-2*recheckPage || db.lookups > want+recheckPage {
 				t.Errorf("compared %d carts in a minute, want about %d", db.lookups, want)
@@ -356,7 +357,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 		resident, stored := residentAt(t, s, db), newPeerCart(t, time.Now(), 1)
 		db.put(stored.id, stored.states[1])
 		peers.old.Store(true)
-		time.Sleep(2 * probeEvery)
+		testutil.Sleep(2 * probeEvery)
 		if !s.Indexed() || !inspect(s, stored.id).Indexed || s.UsesLog() {
 			t.Error("the node has not indexed the store")
 		}
@@ -368,7 +369,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 
 		db.put(resident.id, resident.states[2]) // the old node's last commit
 		peers.old.Store(false)
-		time.Sleep(2 * probeEvery)
+		testutil.Sleep(2 * probeEvery)
 		if !s.Indexed() || inspect(s, stored.id).Indexed || s.Seeded() != [slots.Count / 64]uint64{} {
 			t.Error("the node has kept its full index")
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // A ticket allows following one cart for a minute, at any node that has the cart. It allows nothing else.
@@ -70,7 +71,7 @@ func TestTicket(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		time.Sleep(TicketTime)
+		testutil.Sleep(TicketTime)
 		if opens(s, c.id, text) {
 			t.Error("an expired ticket is accepted")
 		}

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 func TestNoDirtyReads(t *testing.T) {
@@ -136,7 +137,7 @@ func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s)
 		finishWrite := c.holdWriteLock()
-		time.Sleep(3 * idleTicks * tick)
+		testutil.Sleep(3 * idleTicks * tick)
 		if !inspect(s, c.id).Awake || evictOne(s, c.id) {
 			t.Error("the cart was evicted or made idle during a write")
 		}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -82,7 +84,7 @@ func equalStates(a, b *State) bool {
 // If two adjoining deltas apply to a state in some order, their merge applies too and gives the same result. The merge
 // covers exactly the events of both.
 func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
 		a, b := merged(t, deltas), merged(t, deltas)
 		if a.Adjoins(b) != b.Adjoins(a) {
@@ -119,7 +121,7 @@ func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 
 // Merging across a gap would lose events, so Adjoins must be false for such deltas.
 func TestDeltasWithAGapDoNotAdjoin(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
 		a, b := merged(t, deltas), merged(t, deltas)
 		m := Merge(a, b)
@@ -154,7 +156,7 @@ func TestDeltasWithAGapDoNotAdjoin(t *testing.T) {
 
 // A delta is within an interval exactly if the interval contains each of its events.
 func TestWithin(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
 		d, o := merged(t, deltas), merged(t, deltas)
 		want := true
@@ -223,7 +225,7 @@ func TestJoinOfVectors(t *testing.T) {
 		}
 		return v
 	})
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		a, b := vector.Draw(t, "a"), vector.Draw(t, "b")
 		z := a.Join(b)
 		for r := ReplicaID(0); r < 7; r++ {

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"cartd/internal/base/pack"
+	"cartd/internal/testutil/property"
 
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
@@ -20,7 +21,7 @@ import (
 // TestCodec checks that states and deltas survive a round trip, including their derived fields, and encode to the same
 // bytes again.
 func TestCodec(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		for _, at := range h.names {
 			s := h.states[at]

@@ -209,14 +209,14 @@ func (c compaction) check(seed uint64) (dropped int, err error) {
 
 func TestCompactionModel(t *testing.T) {
 	total, seeds := 0, testutil.Size(100, 5000)
-	for seed := range seeds {
-		dropped, err := compaction{join: Join}.check(uint64(seed))
+	for _, seed := range testutil.Seeds(t, seeds) {
+		dropped, err := compaction{join: Join}.check(seed)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		total += dropped
 	}
-	if total < 10*seeds {
+	if testutil.DefaultSeeds() && total < 10*seeds {
 		t.Errorf("%d histories dropped only %d entries", seeds, total)
 	}
 }

@@ -3,13 +3,15 @@ package crdt
 import (
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
 // Applying Difference(before, after) equals joining after. This also holds after encoding, and for a receiver that is
 // ahead of before.
 func TestDifferenceLaw(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		before := h.drawState(t, "before")
 		after, more := Join(before, h.drawState(t, "joined")), Join(before, h.drawState(t, "more"))

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 // TestMain makes the random tests run longer than rapid's defaults. The flags -rapid.checks and -rapid.steps override
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) {
 // replicas, retries, contexts, joins of full states, memory loss, and deltas that are lost, repeated, reordered or
 // merged. Both implementations must agree after every step, and must converge.
 func TestHistories(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
 		t.Repeat(h.actions(h.check))
 		h.converge()

@@ -168,14 +168,14 @@ func (p pruning) check(seed uint64) (dropped int, err error) {
 
 func TestPruningModel(t *testing.T) {
 	total, seeds := 0, testutil.Size(200, 3000)
-	for seed := range seeds {
-		dropped, err := pruning{Event.Prune, Join}.check(uint64(seed))
+	for _, seed := range testutil.Seeds(t, seeds) {
+		dropped, err := pruning{Event.Prune, Join}.check(seed)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		total += dropped
 	}
-	if total < seeds/2 {
+	if testutil.DefaultSeeds() && total < seeds/2 {
 		t.Errorf("%d histories dropped lines only %d times", seeds, total)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -74,7 +76,7 @@ func equal(a, b *State) bool { return bytes.Equal(AppendState(nil, a), AppendSta
 // TestJoinLaws checks that Join is commutative, associative, idempotent and an upper bound, and that Joiner and Apply
 // agree with it.
 func TestJoinLaws(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		var j Joiner
 		for range 5 {
@@ -117,7 +119,7 @@ func TestJoinLaws(t *testing.T) {
 // TestDeltasInAnyOrder applies a history's deltas in random order, retrying after gaps. The result must equal the join
 // of their authors' states.
 func TestDeltasInAnyOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		want := &State{}
 		for _, s := range h.authored {
@@ -171,7 +173,7 @@ func settle(t tester, s *State, deltas []*Delta) (*State, []*Delta) {
 // TestMergeLaws checks that Merge is commutative, and that applying a merged delta equals applying its parts, however
 // they were grouped.
 func TestMergeLaws(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
 		for range 5 {
 			s, d := h.drawState(t, "s"), h.drawDeltas(t, 3)

@@ -3,7 +3,6 @@ package gossip
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -15,13 +14,7 @@ import (
 // After random partitions, crashes and restarts, the nodes form one region again soon after the network heals.
 func TestChurn(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	if text := os.Getenv("SEED"); text != "" {
-		if _, err := fmt.Sscan(text, &seed); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("SEED=%d", seed)
+	seed := testutil.Seed(t)
 	longestPause := testutil.Size(15, 60) // seconds
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
@@ -67,10 +60,10 @@ func TestChurn(t *testing.T) {
 					n.put(id, word)
 				}
 			}
-			time.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
+			testutil.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
 		}
 		network.heal(ips, ips)
-		time.Sleep(rejoinEvery + 15*time.Second)
+		testutil.Sleep(rejoinEvery + 15*time.Second)
 		var up []testNode
 		for _, ip := range ips {
 			if n, ok := nodes[ip]; ok {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // machine drives a Core from several goroutines, as Node does.
@@ -81,7 +82,7 @@ func TestConcurrentUse(t *testing.T) {
 			}
 		})
 		writers.Wait()
-		time.Sleep(10 * time.Second)
+		testutil.Sleep(10 * time.Second)
 		stop()
 		all.Wait()
 		for _, m := range machines[2:] {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 func TestJobs(t *testing.T) {
@@ -43,7 +45,7 @@ func TestJobs(t *testing.T) {
 			}
 		}
 		mu.Unlock()
-		time.Sleep(4500 * time.Millisecond)
+		testutil.Sleep(4500 * time.Millisecond)
 		j.spawn(7, func(ctx context.Context) { <-ctx.Done() })
 		cancel()
 		j.wait()

@@ -267,8 +267,7 @@ func TestSetKeysRejectsEmptyKeyring(t *testing.T) {
 func TestKeysChangeUnderTraffic(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	used, idle := append(keysOf(1), testKey), keysOf(MaxKeys-2)
 	a := start(t, Options{Keys: ring(used...)})
 	b := start(t, Options{Keys: ring(used...), Join: []string{a.addr()}})

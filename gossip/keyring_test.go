@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -21,7 +23,7 @@ func keysOf(n int) (keys []Key) {
 // A ring keeps its keys in order, and parses from text regardless of white space and comments.
 func TestKeyringLaws(t *testing.T) {
 	all := keysOf(MaxKeys)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		keys := rapid.Permutation(all).Draw(t, "keys")[:rapid.IntRange(1, MaxKeys).Draw(t, "count")]
 		r, err := NewKeyring(keys...)
 		if err != nil {

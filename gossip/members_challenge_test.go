@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // recording holds the gossip traffic captured on a memoryNetwork.
@@ -138,16 +139,16 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 		var nodes []testNode
 		for _, ip := range hosts {
 			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
-			time.Sleep(time.Second)
+			testutil.Sleep(time.Second)
 		}
 		remote := tape.start(t, network.host("10.0.2.1"), "us", "10.0.2.1")
 		awaitBridges(t, nodes, []testNode{remote})
 		recorded := tape.snapshot()
 		survivor := nodes[0]
 		_, _, _ = nodes[1].Close(), nodes[2].Stop(t.Context()), remote.Close()
-		time.Sleep(longPartition)
+		testutil.Sleep(longPartition)
 		successor := tape.start(t, network.host(hosts[2]), "eu", hosts[0])
-		time.Sleep(5 * time.Second)
+		testutil.Sleep(5 * time.Second)
 
 		recorded.impersonate(t, network.host(hosts[1]))
 		recorded.replay(t, network.host("10.0.0.9"), hosts[0])
@@ -156,7 +157,7 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 			t.Fatal("memberlist ignored the recording, so the test proves nothing")
 		}
 		for range 100 {
-			time.Sleep(200 * time.Millisecond)
+			testutil.Sleep(200 * time.Millisecond)
 			for _, n := range []testNode{survivor, successor} {
 				s := n.Status()
 				if len(s.Members) != 1 || len(s.WAN) != 1 || s.Core.Placement.Sites != 2 || len(s.Core.Regions[0].Bridges) != 0 {
@@ -177,16 +178,16 @@ func TestReplayHarmsNoLiveNode(t *testing.T) {
 		for _, ip := range hosts {
 			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
 		}
-		time.Sleep(5 * time.Second)
+		testutil.Sleep(5 * time.Second)
 		nodes[2].SetState(replication.Draining)
 		network.cut(hosts[:2], hosts[2:])
-		time.Sleep(20 * time.Second)
+		testutil.Sleep(20 * time.Second)
 		recorded := tape.snapshot()
 		network.heal(hosts, hosts)
 		for _, n := range nodes {
 			n.SetState(replication.Active)
 		}
-		time.Sleep(convergeTime)
+		testutil.Sleep(convergeTime)
 		for _, ip := range hosts {
 			recorded.replay(t, network.host("10.0.0.9"), ip)
 			for _, n := range nodes {
@@ -206,7 +207,7 @@ func TestMemberNeedsNoLink(t *testing.T) {
 		a := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 2}})
 		a.listener.Close()
 		b := start(t, Options{Network: network.host(hosts[1]), Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		for _, n := range []testNode{a, b} {
 			if s := n.Status(); len(s.Members) != 1 || s.Connections[0].Up {
 				t.Errorf("%+v, %+v", s.Members, s.Connections)
@@ -222,12 +223,12 @@ func TestCandidateThatAnswersLate(t *testing.T) {
 		nodes := startMemory(t, network)
 		network.cut(hosts[2:], []string{"10.0.0.4"})
 		newcomer := start(t, Options{Network: network.host("10.0.0.4"), Join: []string{nodes[0].addr()}})
-		time.Sleep(10 * time.Second)
+		testutil.Sleep(10 * time.Second)
 		if _, away := newcomer.Uncovered(); away != 1 || len(newcomer.Status().Members) != 2 {
 			t.Errorf("%d away, %+v", away, newcomer.Status().Members)
 		}
 		network.heal(hosts[2:], []string{"10.0.0.4"})
-		time.Sleep(maxChallengeDelay + time.Second)
+		testutil.Sleep(maxChallengeDelay + time.Second)
 		if !linked(append(nodes, newcomer)...) {
 			t.Error("the newcomer is not linked after the network healed")
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 func conflictOf(n testNode) string {
@@ -26,15 +27,15 @@ func TestRegionIsRenamed(t *testing.T) {
 		for i := range nodes {
 			startAt(i, "local", replication.Active)
 		}
-		time.Sleep(convergeTime)
+		testutil.Sleep(convergeTime)
 		for i, want := range [][]string{{"local", "", ""}, {"", "", "eu"}, {"", "", ""}} {
 			_ = nodes[i].Stop(t.Context())
 			startAt(i, "eu", replication.Joining)
-			time.Sleep(time.Second)
+			testutil.Sleep(time.Second)
 			if i == 0 {
 				expect(t, "conflict before the node would become active", conflictOf(nodes[0]), "local")
 			}
-			time.Sleep(3 * rivalFor)
+			testutil.Sleep(3 * rivalFor)
 			expect(t, "conflicts", []string{conflictOf(nodes[0]), conflictOf(nodes[1]), conflictOf(nodes[2])}, want)
 		}
 	})
@@ -48,10 +49,10 @@ func TestRegionConflictEndsWithTheRival(t *testing.T) {
 		second := start(t, Options{
 			Network: network.host("10.0.0.2"), Member: replication.Member{Region: "eu", State: replication.Joining}, Join: []string{"10.0.0.1:7946"},
 		})
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		expect(t, "conflicts", []string{conflictOf(first), conflictOf(second)}, []string{"", "local"})
 		_ = first.Close()
-		time.Sleep(rivalFor + time.Second)
+		testutil.Sleep(rivalFor + time.Second)
 		expect(t, "conflict after the rival has gone", conflictOf(second), "")
 	})
 }

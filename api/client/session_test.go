@@ -14,6 +14,8 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // attempt records one request that the server received.
@@ -414,7 +416,7 @@ func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Hour)
+		testutil.Sleep(time.Hour)
 		if of.Err() != nil {
 			t.Error("the idle stream was canceled")
 		}

@@ -15,6 +15,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // In the price simulation, one person shops in three regions that are often partitioned, as a guest and logged in.
@@ -46,15 +47,18 @@ var simulatedSKUs = []string{"A", "B", "C"}
 
 func TestPriceSimulation(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := uint64(1); seed <= *seeds && !t.Failed(); seed++ {
+	for _, seed := range testutil.Seeds(t, *seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulatePrices(t, seed, outcomes) })
+		if t.Failed() {
+			break
+		}
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{
 		"open ", "open checkout-conflict", "open pricing-unavailable", "offer of part of a cart", "back-end price", "sale", "login",
 		quote.PriceChanged, quote.NotForSale, quote.QuantityUnavailable, quote.PriceMissing, quote.PricingUnavailable,
 	} {
-		if outcomes["runs"] >= 20 && outcomes[outcome] == 0 {
+		if testutil.DefaultSeeds() && outcomes["runs"] >= 20 && outcomes[outcome] == 0 {
 			t.Errorf("no run had %q", outcome)
 		}
 	}

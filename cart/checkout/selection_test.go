@@ -8,6 +8,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // selecting returns q with the lines of the given SKUs selected.
@@ -44,12 +45,15 @@ func TestEmptySelectionIsInvalid(t *testing.T) {
 // nothing, so every acknowledged unit must end up in exactly one order or in the cart.
 func TestSelectionSimulation(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := uint64(1); seed <= *seeds && !t.Failed(); seed++ {
+	for _, seed := range testutil.Seeds(t, *seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes, (*simulation).buyInParts) })
+		if t.Failed() {
+			break
+		}
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{"partial sale", "login ", "open checkout-conflict", "complete checkout-conflict", "complete checkout-unavailable"} {
-		if outcomes["runs"] >= 20 && outcomes[outcome] == 0 {
+		if testutil.DefaultSeeds() && outcomes["runs"] >= 20 && outcomes[outcome] == 0 {
 			t.Errorf("no run had %q", outcome)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 //
 //	go test ./cart/checkout -run Simulation -seeds 5000
 //	go test ./cart/checkout -run 'Simulation/^17$' -seeds 17
-var seeds = flag.Uint64("seeds", testutil.UnderRace(4, testutil.Size[uint64](20, 100)), "how many runs TestSimulation makes")
+var seeds = flag.Int("seeds", testutil.UnderRace(4, testutil.Size(20, 100)), "how many runs TestSimulation makes")
 
 // units is a bit set of adds and sets. Each write has a distinct power of two as its quantity, so a total shows which
 // writes count, and the checks need no knowledge of dots or keys.
@@ -48,9 +48,12 @@ type simulation struct {
 }
 
 func TestSimulation(t *testing.T) {
-	n, outcomes := *seeds, map[string]int{}
-	for seed := uint64(1); seed <= n && !t.Failed(); seed++ {
+	outcomes := map[string]int{}
+	for _, seed := range testutil.Seeds(t, *seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes, (*simulation).browse) })
+		if t.Failed() {
+			break
+		}
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{
@@ -58,7 +61,7 @@ func TestSimulation(t *testing.T) {
 		"complete ", "complete checkout-conflict", "complete checkout-closed", "complete checkout-unavailable",
 		"pay ", "pay payment-pending", "pay checkout-conflict", "fail ", "complete payment-pending", "complete while pending ", "cancel payment-pending",
 	} {
-		if outcomes["runs"] >= 100 && outcomes[outcome] == 0 {
+		if testutil.DefaultSeeds() && outcomes["runs"] >= 100 && outcomes[outcome] == 0 {
 			t.Errorf("no run had %q", outcome)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -268,8 +269,9 @@ func BenchmarkList(b *testing.B) {
 	url := pgtest.New(b)
 	s := open(b, url, Options{StatementTimeout: time.Minute})
 	state := baskets(b, s, 1)[0].state
+	random := testutil.Rand(b)
 	for i := range *listedCarts / 10_000 {
-		commit(b, s, spread(*state, 10_000, spans[i%2])...)
+		commit(b, s, spread(random, *state, 10_000, spans[i%2])...)
 	}
 	_ = s.Close()
 	execute(b, url, beforeLabels)
@@ -279,7 +281,7 @@ func BenchmarkList(b *testing.B) {
 		<-again
 	}
 	indexed := time.Since(begin)
-	for hourly := range slices.Chunk(spread(*state, maxHourly, spans[0]), 1000) { // the maximum that one store can make a page sort
+	for hourly := range slices.Chunk(spread(random, *state, maxHourly, spans[0]), 1000) { // the maximum that one store can make a page sort
 		for i := range hourly {
 			hourly[i].New = false
 		}

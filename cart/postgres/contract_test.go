@@ -14,6 +14,7 @@ import (
 	"cartd/cart/storetest"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/property"
 )
 
 func TestMain(m *testing.M) {
@@ -34,6 +35,7 @@ func TestContract(t *testing.T) {
 	// All histories of a test share one schema, including the carts of earlier histories. Migrating a new schema for
 	// each would take longer than the rest of the test.
 	schemas := make(map[*testing.T]database)
+	property.SetSeed(t)
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		if _, ok := schemas[t]; !ok {
 			schemas[t] = database{pgtest.New(t)}
@@ -54,6 +56,7 @@ func TestContractThroughPooler(t *testing.T) {
 	server := pgtest.Start(t)
 	bouncer := server.Bouncer(t, "pool_mode=transaction")
 	databases := make(map[*testing.T]database)
+	property.SetSeed(t)
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		if _, ok := databases[t]; !ok {
 			name := fmt.Sprint("carts", len(databases))

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -77,7 +78,7 @@ func TestEmailsOfAnOlderDump(t *testing.T) {
 	s := open(t, url, Options{StatementTimeout: time.Minute})
 	execute(t, url, "ALTER TABLE carts DROP email_hash, DROP email_hour")
 	commit(t, s, newBasket().add(t, "apples"))
-	commit(t, s, spread(*newBasket().setEmail(t, "Ada@shop.example").State, carts, time.Hour)...)
+	commit(t, s, spread(testutil.Rand(t), *newBasket().setEmail(t, "Ada@shop.example").State, carts, time.Hour)...)
 	wantFound(t, s, rules.GuestCart, "ada@shop.example", carts)
 	wantHashes(t, s, carts)
 	wantFound(t, s, rules.GuestCart, "ada@shop.example", carts)

@@ -22,9 +22,9 @@ const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label
 	ALTER TABLE carts DROP kind, DROP updated_at, DROP hourly, DROP filed_at, DROP labelled_hour;`
 
 // spread returns n new carts whose update times are randomly distributed over span.
-func spread(state crdt.State, n int, span time.Duration) (changes []store.Change) {
+func spread(random *rand.Rand, state crdt.State, n int, span time.Duration) (changes []store.Change) {
 	for range n {
-		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
+		state.Lifetime.Updated = crdt.TimestampAt(at.Add(testutil.Duration(random, span)))
 		changes = append(changes, store.Change{ID: rules.NewID(), State: new(state), New: true})
 	}
 	return changes
@@ -140,7 +140,7 @@ func TestHourlyCartsAreBounded(t *testing.T) {
 func TestListOfHourlyAndExactRows(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
-	changes := spread(*newBasket().add(t, "apples").State, 600, 6*time.Hour)
+	changes := spread(testutil.Rand(t), *newBasket().add(t, "apples").State, 600, 6*time.Hour)
 	var want []store.Position
 	for i, c := range changes {
 		changes[i].New = i%4 == 0
@@ -206,7 +206,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 			t.Parallel()
 			url, b := server.Database(t, name), newBasket()
 			first := open(t, url, Options{StatementTimeout: time.Minute})
-			commit(t, first, spread(*b.add(t, "apples").State, carts, time.Hour)...)
+			commit(t, first, spread(testutil.Rand(t), *b.add(t, "apples").State, carts, time.Hour)...)
 			_ = first.Close()
 			execute(t, url, beforeLabels)
 			url, end := hinder(t, url)

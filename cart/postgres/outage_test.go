@@ -17,6 +17,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -56,8 +57,7 @@ func TestBreaker(t *testing.T) {
 		if !b.open(generation, errors.New("away")) || b.open(generation, errors.New("away")) {
 			t.Error("want the first open to succeed and the second to be ignored")
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		testutil.Sleep(time.Minute)
 		last, longest := begin, minProbeDelay
 		for i, at := range probed() {
 			if pause := at.Sub(last); pause < longest/2 || pause > longest {
@@ -77,14 +77,12 @@ func TestBreaker(t *testing.T) {
 		}
 
 		answers(nil)
-		time.Sleep(maxProbeDelay)
-		synctest.Wait()
+		testutil.Sleep(maxProbeDelay)
 		if b.open(generation, errors.New("away")) {
 			t.Error("a failure from before the outage reopened the breaker")
 		}
 		n := len(probed())
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		testutil.Sleep(time.Minute)
 		if len(probed()) != n {
 			t.Error("the breaker probes while closed")
 		}
@@ -111,8 +109,7 @@ func TestBreakerOfStandby(t *testing.T) {
 		done := make(chan struct{})
 		go func() { defer close(done); b.run(ctx) }()
 		b.open(0, errNoWrites)
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		testutil.Sleep(time.Minute)
 		if n := probes.Load(); n < 60 || n > 130 {
 			t.Errorf("%d probes in a minute", n)
 		}

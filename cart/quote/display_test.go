@@ -14,6 +14,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -101,7 +102,7 @@ func TestQuoteReprices(t *testing.T) {
 		p.catalog.Products["A"] = shoptest.At(140)
 		p.shows("A=1@100 B=2@200", "550", "")
 		before := p.view.State().Lifetime
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.shows("A=1@140 B=2@200", "590 price_changed", "fetch A B")
 		p.asked("display A=1@100 B=2@200; display A=1@140 B=2@200")
 		if m := p.quote.Messages[0]; m.Line != p.view.Lines[0].ID || *m.Was != 100 || *m.Now != 140 || m.Severity != quote.Info {
@@ -124,7 +125,7 @@ func TestQuoteReprices(t *testing.T) {
 func TestQuoteUpdatesTitlesAndImages(t *testing.T) {
 	withPage(t, cart.Options{}, func(p *page) {
 		p.catalog.Products["A"] = rules.Listing{ForSale: true, UnitPrice: 100, Title: new("Mug"), ImageURL: new("https://shop.example/a")}
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200", "550", "fetch A B")
 		title, _ := p.view.Lines[0].Title()
 		if image, _ := p.view.Lines[0].ImageURL(); title != "Mug" || image != "https://shop.example/a" {
@@ -147,7 +148,7 @@ func TestStaleCacheDoesNotUndoANewerPrice(t *testing.T) {
 func TestWritesDuringALookupWin(t *testing.T) {
 	withPage(t, cart.Options{}, func(p *page) {
 		p.catalog.Products["A"], p.catalog.Products["B"] = shoptest.At(140), shoptest.At(240)
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.catalog.During = func(context.Context) error {
 			p.do(backEnd, priceOnly("A", 1))
 			p.do(p.access, rules.Remove{Line: rules.LineRef{SKU: "B"}})
@@ -167,7 +168,7 @@ func TestQuoteReportsLinesThatCannotBeSold(t *testing.T) {
 		p.catalog.Calls()
 		p.catalog.During = nil
 		p.catalog.Products = shoptest.Products{"B": {ForSale: true, UnitPrice: 200, Quantities: rules.QuantityRule{Max: new(int64(1))}}, "C": shoptest.At(300)}
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200 C=1@300 NEVER=1 GIFT=1@0", "null not_for_sale not_for_sale quantity_unavailable", "fetch A B C NEVER")
 		if m := p.quote.Messages[2]; m.Line != p.view.Lines[1].ID || m.Limit != rules.LimitMax || m.LimitValue != 1 {
 			p.Errorf("got %+v", m)
@@ -181,14 +182,14 @@ func TestQuoteWithoutTheShop(t *testing.T) {
 		p.shows("A=1@100 B=2@200", "null pricing_unavailable", "")
 
 		// A catalog that uses nearly all of its time leaves enough for the write.
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.catalog.Products["A"] = shoptest.At(140)
 		p.catalog.During = func(context.Context) error { time.Sleep(999 * time.Millisecond); return nil }
 		p.shows("A=1@140 B=2@200", "null price_changed pricing_unavailable", "fetch A B")
 
 		p.shop.During = nil
 		p.shows("A=1@140 B=2@200", "590", "") // the failure was not cached
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.catalog.During = shoptest.Hang
 		p.shows("A=1@140 B=2@200", "null pricing_unavailable", "fetch A B")
 		p.gate = shoptest.ErrDown
@@ -203,7 +204,7 @@ func TestDisplayQuotesAreCachedByVersion(t *testing.T) {
 		p.do(p.access, add("A", 1))
 		p.shows("A=2@100 B=2@200", "650", "")
 		p.asked("display A=1@100 B=2@200; display A=2@100 B=2@200")
-		time.Sleep(5 * time.Second)
+		testutil.Sleep(5 * time.Second)
 		p.shows("A=2@100 B=2@200", "650", "")
 		p.asked("display A=2@100 B=2@200")
 		if _, _, err := p.quotes.Quote(p.Context(), p.id, cart.Access{}, nil); !errors.Is(err, rules.ErrNotFound) {
@@ -215,7 +216,7 @@ func TestDisplayQuotesAreCachedByVersion(t *testing.T) {
 func TestKeepPrices(t *testing.T) {
 	withPage(t, cart.Options{KeepPrices: true}, func(p *page) {
 		clear(p.catalog.Products)
-		time.Sleep(shoptest.TTL)
+		testutil.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200", "550", "")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 // writtenBy returns s after replica has set a line. A contextSize of 0 writes no checkpoints, like 0.1.0.
@@ -52,7 +53,7 @@ func (c *client) echo(header string) *Context {
 func TestSummariesAreExact(t *testing.T) {
 	first := fresh(t)
 	c := clientOf(t, shop{}, first)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		regions, replicas := []*State{first, first, first}, []crdt.ReplicaID{1, 2, 3}
 		var shown []*State
 		for step := range uint64(rapid.IntRange(10, 60).Draw(r, "steps")) {

@@ -255,14 +255,14 @@ func liveYears(t *testing.T, seed uint64, compact func(Editor, *State) *crdt.Del
 
 func TestCompactionHistories(t *testing.T) {
 	total, seeds := 0, testutil.Size(3, 100)
-	for seed := range seeds {
-		compactions, err := liveYears(t, uint64(seed), func(by Editor, s *State) *crdt.Delta { return by.Compact(s) })
+	for _, seed := range testutil.Seeds(t, seeds) {
+		compactions, err := liveYears(t, seed, func(by Editor, s *State) *crdt.Delta { return by.Compact(s) })
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		total += compactions
 	}
-	if total < 4*seeds {
+	if testutil.DefaultSeeds() && total < 4*seeds {
 		t.Errorf("%d histories compacted only %d times", seeds, total)
 	}
 }

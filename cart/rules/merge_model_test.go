@@ -16,6 +16,7 @@ import (
 
 	"cartd/crdt"
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 // The model edits a guest cart and a customer cart, each in two regions, with the production rules. An oracle that
@@ -261,7 +262,7 @@ func (l login) live(steps int, draw func(int) int) (mismatch string) {
 
 func TestMergeHistories(t *testing.T) {
 	start := newLogin(t, Editor.Merge)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		if mismatch := start.live(rapid.IntRange(1, 50).Draw(t, "steps"), func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "") }); mismatch != "" {
 			t.Fatal(mismatch)
 		}
@@ -274,8 +275,8 @@ func TestCustomerMergeHistories(t *testing.T) {
 	bob.state = Blank("bob", "EUR", bob.now.now)
 	bob.do(Touch{})
 	start.states[ofGuest] = [2]*State{bob.state, bob.state}
-	for seed := range testutil.Size(50, 2000) {
-		if mismatch := start.live(40, rand.New(rand.NewPCG(uint64(seed), 0)).IntN); mismatch != "" {
+	for _, seed := range testutil.Seeds(t, testutil.Size(50, 2000)) {
+		if mismatch := start.live(40, rand.New(rand.NewPCG(seed, 0)).IntN); mismatch != "" {
 			t.Fatalf("seed %d: %s", seed, mismatch)
 		}
 	}

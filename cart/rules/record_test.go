@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 // withRecords returns s with n more spent operation records, dated a millisecond apart starting at from.
@@ -209,7 +210,7 @@ func TestRecordsSetAsideChangeNothing(t *testing.T) {
 	commands := rapid.SampledFrom([]Command{
 		addN("A", 1), setN("A", 4), decrement("A", 1), decrement("A", 9), remove("A"), addN("B", 1), decrement("B", 2), Clear{}, PutCode{"X"}, RemoveCode{"X"},
 	})
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var steps []Step
 		var results []StepResult
 		want := s

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 // For any two states of a cart, applying the changed lines to the first view gives the second, and all other fields
@@ -17,7 +18,7 @@ import (
 // move.
 func TestTallyAgreesWithView(t *testing.T) {
 	limits := Limits{Lines: 3, Quantity: 4} // low enough to cause warnings, as does the second author's huge price
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		now := newClock().now
 		authors := []author{{t, 1, now.Add(time.Hour)}, {t, 2, now.Add(time.Minute)}}
 		first := author{t, 3, now}.create(Token{})

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 var (
@@ -156,7 +157,7 @@ func TestAllFaultsAreReported(t *testing.T) {
 }
 
 func TestFastPathsMatchSlowPaths(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[ \x{a0}\x{200b}]{0,2}[a.:@-]{0,3}/?[a%?#:/ ü\[]{0,5}[ \x{feff}]{0,2}`).Draw(t, "text")
 		u, err := url.Parse("https://" + text)
 		if isImageURL("https://"+text) != (err == nil && u.Host != "") || Trim(text) != strings.TrimFunc(text, invisible) {

@@ -15,6 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // baskets returns n carts with five lines each, and the change that creates each cart.
@@ -191,9 +192,10 @@ func BenchmarkList(b *testing.B) {
 	dir := b.TempDir()
 	s := open(b, dir)
 	all, pending := baskets(b, 10_000)
+	random := testutil.Rand(b)
 	for i := range *listedCarts / 10_000 {
 		var writes []write
-		for _, c := range spread(*all[0].state, 10_000, spans[i%2]) {
+		for _, c := range spread(random, *all[0].state, 10_000, spans[i%2]) {
 			writes = append(writes, write{id: c.ID, state: c.State})
 		}
 		err := s.betweenRounds(func() error { // one large transaction instead of a round's many small ones

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/store"
 	"cartd/cart/storetest"
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 func TestMain(m *testing.M) {
@@ -23,6 +24,7 @@ func TestMain(m *testing.M) {
 
 func TestContract(t *testing.T) {
 	t.Parallel()
+	property.SetSeed(t)
 	storetest.Run(t, func(t *testing.T) storetest.Database { return newDatabase(t, sqlite.Options{}) })
 }
 
@@ -30,6 +32,7 @@ func TestContract(t *testing.T) {
 func TestContractBusy(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
+	property.SetSeed(t)
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		return newDatabase(t, sqlite.Options{SnapshotEvery: time.Millisecond, JournalBytes: 1, LogBytes: 1})
 	})

@@ -8,6 +8,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 func (b *basket) setEmail(t *testing.T, email string) store.Change {
@@ -62,7 +63,7 @@ func TestEmailsOfOlderReleases(t *testing.T) {
 	dir := t.TempDir()
 	s, b := open(t, dir), newBasket()
 	commit(t, s, b.setEmail(t, "ada@shop.example"))
-	commit(t, s, spread(*b.state, labelsPerStep, time.Hour)...)
+	commit(t, s, spread(testutil.Rand(t), *b.state, labelsPerStep, time.Hour)...)
 	closeStore(t, s)
 	execute(t, dir, `DROP INDEX carts_by_email; DROP INDEX carts_awaiting_email;
 		ALTER TABLE carts DROP COLUMN email_hash; ALTER TABLE carts DROP COLUMN email_checksum; UPDATE journal SET seq = seq`)

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // beforeLabels reverts the table to 0.1.0's schema.
@@ -17,9 +18,9 @@ const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label
 	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
 
 // spread returns n new carts whose update times are randomly distributed over span.
-func spread(state crdt.State, n int, span time.Duration) (changes []store.Change) {
+func spread(random *rand.Rand, state crdt.State, n int, span time.Duration) (changes []store.Change) {
 	for range n {
-		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
+		state.Lifetime.Updated = crdt.TimestampAt(at.Add(testutil.Duration(random, span)))
 		changes = append(changes, store.Change{ID: rules.NewID(), State: new(state), New: true})
 	}
 	return changes
@@ -60,7 +61,7 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	dir := t.TempDir()
 	s, b, corrupted := open(t, dir), newBasket(), newBasket()
 	commit(t, s, b.add(t, "apples"), corrupted.add(t, "pears"))
-	commit(t, s, spread(*b.state, carts, time.Hour)...)
+	commit(t, s, spread(testutil.Rand(t), *b.state, carts, time.Hour)...)
 	closeStore(t, s)
 	damageSnapshot(t, dir, corrupted.id)
 	execute(t, dir, beforeLabels+"UPDATE journal SET seq = seq")

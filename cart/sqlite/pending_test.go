@@ -16,6 +16,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil/property"
 )
 
 // deltaOnly removes the full state from a change, as if it came from a node that does not have the cart in memory.
@@ -230,7 +231,7 @@ func same(a, b *crdt.State) bool {
 // TestMergingPreservesJoinability checks that merging deltas does not change the joined state, for any order and with
 // gaps.
 func TestMergingPreservesJoinability(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		changes := rapid.Permutation(drawChanges(rt, rules.ID{1})).Draw(rt, "order")
 		before := joined(changes[:rapid.IntRange(0, len(changes)).Draw(rt, "before")])
 		if before != nil {
@@ -261,7 +262,7 @@ func TestMergingPreservesJoinability(t *testing.T) {
 // and finally the join of all.
 func TestAnyOrder(t *testing.T) {
 	root := t.TempDir()
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		h := &orders{t: rt, root: root, id: rules.NewID()}
 		h.open()
 		defer func() { _ = h.s.Close() }()

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -74,7 +76,7 @@ func TestElectionIsStableAcrossReleases(t *testing.T) {
 // The election does not depend on the order of the members, and adding or removing one member changes at most one
 // bridge.
 func TestElectionChangesLittle(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		hosts := rapid.SliceOfNDistinct(rapid.IntRange(0, 255), 1, 20, rapid.ID[int]).Draw(t, "hosts")
 		var members []Member
 		for _, host := range hosts {

@@ -13,6 +13,7 @@ import (
 
 	"cartd/internal/base/slots"
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 // connectedRegions returns a synced cluster with linked bridges and n nodes in each region. names is a space-separated
@@ -727,7 +728,7 @@ type faultyRegions struct {
 // All regions converge, regardless of which frames were lost within or between them.
 func TestRegionsUnderFaults(t *testing.T) {
 	testutil.SkipUnlessLong(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		names := rapid.SampledFrom([]string{"eu us", "eu us ap"}).Draw(r, "regions")
 		limit := rapid.SampledFrom([]int{0, 20 << 10}).Draw(r, "outbox")
 		f := &faultyRegions{r: r, testCluster: connectedRegions(r, 3, names, twoReplicas, func(o *CoreOptions) { o.MaxOutbox = limit })}

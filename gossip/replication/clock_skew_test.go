@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -159,7 +161,7 @@ func TestSteppedClockLosesTie(t *testing.T) {
 // Under any sequence of clock steps, restarts and cuts, at least one of two nodes accepts writes. If their clocks
 // disagree, exactly one does.
 func TestTwoClocks(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newTestCluster(t, 0)
 		s.redial = true
 		latest := [2]*testNode{}
@@ -253,7 +255,7 @@ func TestClocksOfTwoVersions(t *testing.T) {
 // For any clock offsets, all nodes agree on which of them are skewed, and the majority's clock counts as correct.
 // Without a database, at least one node accepts writes, and exactly one of two disagreeing nodes is skewed.
 func TestClocksOfARegion(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 6).Draw(t, "nodes")
 		offsets := rapid.SampledFrom([]time.Duration{
 			0, 0, time.Second, -20 * time.Second, 50 * time.Second, 2 * time.Minute, time.Hour, -time.Hour, 48 * time.Hour, 1 << 62,

@@ -12,6 +12,7 @@ import (
 
 	"cartd/internal/base/pack"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil/property"
 
 	"pgregory.net/rapid"
 )
@@ -442,7 +443,7 @@ func FuzzReceive(f *testing.F) {
 
 // The frames that an outbox builds are within the limits that the decoder enforces.
 func TestFramesAreWithinBounds(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		o := outbox{limit: defaultMaxOutbox}
 		sizes := rapid.SliceOfN(rapid.SampledFrom([]int{0, 40, 1 << 10, 60 << 10, 190 << 10, 600 << 10}), 1, 40).Draw(r, "sizes")
 		n := 0

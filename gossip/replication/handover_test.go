@@ -7,6 +7,7 @@ import (
 
 	"cartd/internal/base/slots"
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 
 	"pgregory.net/rapid"
 )
@@ -516,7 +517,7 @@ type faultyRegion struct {
 
 func TestNothingIsLostWhileSlotsMove(t *testing.T) {
 	testutil.SkipUnlessLong(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		replicas := rapid.IntRange(2, 3).Draw(r, "replicas")
 		n := rapid.IntRange(4, 6).Draw(r, "nodes")
 		f := &faultyRegion{r: r, acked: map[[16]byte]vector{}, wrote: map[[16]byte]vector{}}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -119,7 +121,7 @@ func (m *outboxModel) check(t *rapid.T) {
 }
 
 func TestOutboxAgainstItsModel(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		m := &outboxModel{outbox: outbox{limit: 1 << 20}}
 		r.Repeat(map[string]func(*rapid.T){
 			"": m.check,
@@ -246,7 +248,7 @@ func TestAckStopsAtUnlistedRejections(t *testing.T) {
 }
 
 func TestFIFO(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		var f fifo[int]
 		var model []int
 		next := 0

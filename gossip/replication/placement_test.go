@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -71,7 +73,7 @@ func TestRankIsStableAcrossReleases(t *testing.T) {
 }
 
 func TestOwnersAreTheFirstOfTheRanking(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		n := rapid.IntRange(1, 12).Draw(r, "sites")
 		at := placement{sites: someSites(n, 0)}
 		for i := range at.sites {
@@ -121,7 +123,7 @@ func TestOwnersAreSpreadEvenly(t *testing.T) {
 
 // Adding or removing a site moves only the slots that it wins or loses.
 func TestNewSiteMovesOnlySlotsItWins(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		n := rapid.IntRange(3, 20).Draw(r, "sites")
 		zones := rapid.SampledFrom([]int{0, 2, 3, 5}).Draw(r, "zones")
 		first := rapid.IntRange(0, 1<<20).Draw(r, "first address")

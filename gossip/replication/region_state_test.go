@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -16,7 +18,7 @@ func TestRegionStatesJoin(t *testing.T) {
 		a.join(&b)
 		return a
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		a, b, c := states.Draw(r, "a"), states.Draw(r, "b"), states.Draw(r, "c")
 		if join(a, b) != join(b, a) || join(a, a) != a || join(join(a, b), c) != join(a, join(b, c)) {
 			r.Fatal("join is not commutative, idempotent and associative")

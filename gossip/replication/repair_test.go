@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil/property"
 
 	"pgregory.net/rapid"
 )
@@ -427,7 +428,7 @@ func reorder(a *testNode) {
 }
 
 func TestAllAreEqualAfterFaults(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		outbox := rapid.SampledFrom([]int{0, 4 << 10}).Draw(r, "outbox")
 		s := newTestCluster(r, 3, func(o *CoreOptions) { o.MaxOutbox = outbox })
 		s.connect()
@@ -443,7 +444,7 @@ func TestAllAreEqualAfterFaults(t *testing.T) {
 }
 
 func TestEqualInputsHaveEqualOutputs(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		seed := rapid.IntRange(1, 1<<30).Draw(r, "seed")
 		script := rapid.Custom(func(r *rapid.T) uint64 {
 			s := newTestCluster(r, 3)

@@ -3,6 +3,8 @@ package replication
 import (
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
@@ -21,7 +23,7 @@ func TestSetsOfSlots(t *testing.T) {
 	}
 	check(t, slotSet{})
 	check(t, allSlots)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{3, bitmapThreshold, Slots}).Draw(t, "most")
 		var s slotSet
 		for _, slot := range rapid.SliceOfN(rapid.IntRange(0, Slots-1), 0, limit).Draw(t, "slots") {

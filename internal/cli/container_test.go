@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/internal/base/offheap"
+	"cartd/internal/testutil"
 )
 
 func TestFitIntoContainer(t *testing.T) {
@@ -66,7 +67,7 @@ func TestGoMemoryLimitFollowsTheContainer(t *testing.T) {
 		var idle offheap.Log
 		defer idle.Clear()
 		idle.Put(offheap.Key{1}, make([]byte, 1<<20))
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		if got := current(); got > empty-1<<20 {
 			t.Errorf("with 1 MiB outside the heap: got the limit %d, want at most %d", got, empty-1<<20)
 		}

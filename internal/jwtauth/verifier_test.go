@@ -18,6 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/internal/testutil"
+
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -125,9 +127,9 @@ func TestCachedTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		secret := []byte(strings.Repeat("s", minSecret))
 		v, token := verifierOf(must(SecretKey(secret))), must(Sign(secret, "login", "carts", "anna", time.Hour))
-		time.Sleep(time.Hour + leeway - time.Second)
+		testutil.Sleep(time.Hour + leeway - time.Second)
 		expect(t, v, "within the leeway", token, true)
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		expect(t, v, "after the leeway", token, false)
 	})
 }

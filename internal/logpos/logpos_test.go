@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/cart/store"
+	"cartd/internal/testutil/property"
 )
 
 // server is a model of a database. Each commit has one entry, whose version is the commit's unique time.
@@ -107,7 +108,7 @@ func (s *server) wantPage(t *testing.T, after store.LogPosition, want ...Commit)
 // TestAnyHistory checks that a reader gets every commit exactly once, unless it is told of a gap or the commit is lost,
 // and that only a trim causes a gap.
 func TestAnyHistory(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newServer()
 		at := s.read(nil, 1).Next
 		unread, epochs := make(map[uint64]bool), []int64{s.epoch}

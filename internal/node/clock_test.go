@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // fakeDatabaseClock is a database clock that can run ahead or hang.
@@ -47,15 +48,15 @@ func TestDatabaseTime(t *testing.T) {
 		}
 		expect("at startup", 48*time.Hour, true)
 		db.ahead.Store(int64(time.Second))
-		time.Sleep(clockEvery)
+		testutil.Sleep(clockEvery)
 		expect("after the clock is corrected", time.Second, false)
 		db.hangs.Store(true)
-		time.Sleep(time.Minute)
+		testutil.Sleep(time.Minute)
 		expect("while the database hangs", time.Second, false)
-		time.Sleep(2 * time.Hour)
+		testutil.Sleep(2 * time.Hour)
 		expect("after a long hang", 0, false)
 		db.hangs.Store(false)
-		time.Sleep(clockEvery + clockTimeout)
+		testutil.Sleep(clockEvery + clockTimeout)
 		expect("after the database recovers", time.Second, false)
 		cancel()
 		<-done

@@ -21,6 +21,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/testutil"
 )
 
 // world combines a ledger and a webhook receiver inside a synctest bubble. It serves as the receiver's net.Listener and
@@ -127,8 +128,7 @@ func (w *world) start() (s *Sender, stop func()) {
 
 // after advances time by d and returns the events that are still undelivered.
 func (w *world) after(d time.Duration) []sqlledger.Event {
-	time.Sleep(d)
-	synctest.Wait()
+	testutil.Sleep(d)
 	events, err := w.ledger.Undelivered(w.Context())
 	w.Check(err)
 	return events

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -26,7 +25,6 @@ var (
 	chaosDuration = flag.Duration("chaos.duration", 15*time.Second, "duration of each fault")
 	chaosCartd    = flag.String("chaos.cartd", "", "cartd binary or source directory to test, for comparison (default: build this checkout)")
 	chaosLight    = flag.Bool("chaos.light", false, "halve the request rate, except for the nemeses that need all of it")
-	chaosSeed     = flag.Uint64("chaos.seed", 0, "seed for the shoppers and the choice of victims; 0 picks a random one")
 )
 
 const (
@@ -61,12 +59,8 @@ func TestChaos(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := *chaosSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := testutil.Seed(t)
 	p := newFixture(t)
-	t.Logf("SEED=%d", seed)
 	var rows []row
 	for _, n := range chosen {
 		if p.ctx.Err() != nil {

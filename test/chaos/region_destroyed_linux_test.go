@@ -1,11 +1,9 @@
 package chaos
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil"
 )
 
 var chaosDestructions = flag.Int("chaos.destructions", 0, "number of runs of TestRegionDestroyed; the test is skipped if 0")
@@ -26,8 +25,7 @@ func TestRegionDestroyed(t *testing.T) {
 	if *chaosDestructions == 0 {
 		t.Skip("-chaos.destructions is not set; use make chaos-region")
 	}
-	p, seed := newFixture(t), cmp.Or(*chaosSeed, rand.Uint64())
-	t.Logf("SEED=%d", seed)
+	p, seed := newFixture(t), testutil.Seed(t)
 	for run := 0; run < *chaosDestructions && p.ctx.Err() == nil; run++ {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
 			destroyRegion(newCluster(t, p, nemesis{name: "region-destroyed", regions: 2}, seed+uint64(run), 0), run%2 == 0)

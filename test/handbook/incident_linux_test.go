@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -79,7 +80,7 @@ func (in *incident) startMonitoring(regions ...*harness.Cluster) {
 func (in *incident) slowShoppers(regions []*harness.Cluster) harness.Shoppers {
 	in.t.Helper()
 	o := checker.Options{
-		Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *harness.ClusterSeed, Patience: 5 * time.Minute,
+		Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: testutil.Seed(in.t), Patience: 5 * time.Minute,
 		FollowReady: true, PollEvery: time.Second, // at the default, there would be several polls for each request
 	}
 	for r, c := range regions {

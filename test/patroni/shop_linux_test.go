@@ -15,6 +15,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/base/retry"
+	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
 
@@ -35,13 +36,14 @@ type shop struct {
 	t       *testing.T
 	nodes   *harness.Cluster
 	history *history
+	random  *mathrand.Rand
 	stop    func() // returns when the shop has stopped; requests in flight are not retried
 }
 
 func openShop(t *testing.T, nodes *harness.Cluster, h *history) *shop {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	s := &shop{t: t, nodes: nodes, history: h, stop: func() { cancel(); running.Wait() }}
+	s := &shop{t: t, nodes: nodes, history: h, random: testutil.Rand(t), stop: func() { cancel(); running.Wait() }}
 	t.Cleanup(s.stop)
 	unpaid := make(chan purchase, backlog)
 	for range shoppers {
@@ -56,7 +58,7 @@ func openShop(t *testing.T, nodes *harness.Cluster, h *history) *shop {
 	}
 	for range payers {
 		running.Go(func() {
-			for sleep(ctx) {
+			for s.sleep(ctx) {
 				select {
 				case p := <-unpaid:
 					s.pay(ctx, p)
@@ -105,7 +107,7 @@ func (s *shop) post(ctx context.Context, path, body string, headers ...string) (
 	for ctx.Err() == nil {
 		r, definite := s.try("POST", path, body, headers...)
 		if !definite {
-			sleep(ctx)
+			s.sleep(ctx)
 			continue
 		}
 		if r.Status >= 300 {
@@ -119,13 +121,13 @@ func (s *shop) post(ctx context.Context, path, body string, headers ...string) (
 // pay completes both checkouts at once. For every other purchase, each needs a payment attempt first.
 func (s *shop) pay(ctx context.Context, p purchase) {
 	var both sync.WaitGroup
-	withAttempts := mathrand.IntN(2) == 0
+	withAttempts := s.random.IntN(2) == 0
 	for _, id := range p {
 		both.Go(func() {
 			if withAttempts && !s.startPayment(ctx, id) {
 				return
 			}
-			for !s.complete(id) && sleep(ctx) {
+			for !s.complete(id) && s.sleep(ctx) {
 				s.read(id) // a back end may also learn the outcome this way
 			}
 		})
@@ -145,7 +147,7 @@ func (s *shop) startPayment(ctx context.Context, id string) bool {
 				s.history.violate("unexpected responses", "paying for %s: %d %s", id, r.Status, r.Body)
 			}
 			return false
-		case !sleep(ctx):
+		case !s.sleep(ctx):
 			return false
 		}
 	}
@@ -191,7 +193,7 @@ func (s *shop) read(id string) (state api.CheckoutState, definite bool) {
 
 // try sends a request to a random node. No node is ever stopped, so a missing response is a violation.
 func (s *shop) try(method, path, body string, headers ...string) (r harness.Response, definite bool) {
-	r, err := s.nodes.Node(mathrand.IntN(len(s.nodes.Nodes))).Call(method, path, body, headers...)
+	r, err := s.nodes.Node(s.random.IntN(len(s.nodes.Nodes))).Call(method, path, body, headers...)
 	if err != nil {
 		s.history.violate("requests without a response", "%s %s: %v", method, path, err)
 	}
@@ -199,8 +201,8 @@ func (s *shop) try(method, path, body string, headers ...string) (r harness.Resp
 }
 
 // sleep waits for about one pause, and reports whether ctx is still active.
-func sleep(ctx context.Context) bool {
-	return retry.Sleep(ctx, pause/2+mathrand.N(pause))
+func (s *shop) sleep(ctx context.Context) bool {
+	return retry.Sleep(ctx, pause/2+testutil.Duration(s.random, pause))
 }
 
 // awaitSales waits until checkouts that are opened from now on have been sold, which takes every step of a purchase.

@@ -110,6 +110,7 @@
 //
 //	SEEDS=1000           run that many seeds
 //	SEED=17              run one seed; with -v, print its whole trace
+//	SEED=random          start at a new seed instead of 1
 //	REGIONS=2            use at least that many regions; 1 means exactly one
 //	FILES=1              use one region in which each node has a local store
 //	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch;

@@ -64,10 +64,10 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 	if !testutil.Long() || testutil.Race {
 		fallback = max(usual/50, 1)
 	}
-	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", fallback), number(t, "FAILURES", 3)
+	first, seeds, maxFailures := number(t, "FIRST", testutil.Seed(t)), number(t, "SEEDS", fallback), number(t, "FAILURES", 3)
 	var out io.Writer
-	if seed := number(t, "SEED", 0); seed > 0 {
-		first, seeds = seed, 1
+	if replay := !testutil.DefaultSeeds() && !testutil.RandomSeeds(); replay {
+		seeds = 1
 		if testing.Verbose() {
 			out = os.Stdout
 		}
@@ -92,7 +92,8 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./test/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
 	}
 	t.Logf("%d seeds in %v, slowest convergence %v: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
-	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 && os.Getenv("LOG") == ""
+	unrestricted := number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 && os.Getenv("LOG") == ""
+	return sum, seeds >= usual && failed == 0 && unrestricted && testutil.DefaultSeeds()
 }
 
 // TestOneSeedOneTrace checks determinism: running a seed twice must produce the same trace.

@@ -7,13 +7,13 @@ import (
 	crand "crypto/rand"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
 	"cartd/internal/base/retry"
+	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
 
@@ -55,7 +55,7 @@ func (v *soakVisit) run(kind int, customer string) {
 	v.cart = harness.HeldByGuest(v.click("POST", "/v1/carts", `{"currency":"EUR"}`))
 	defer v.watch()()
 	for range 3 {
-		v.click("POST", v.cart.Path()+"/line-items", fmt.Sprintf(`{"sku":"%c"}`, soakSKUs[rand.IntN(len(soakSKUs))]))
+		v.click("POST", v.cart.Path()+"/line-items", fmt.Sprintf(`{"sku":"%c"}`, soakSKUs[v.random.IntN(len(soakSKUs))]))
 	}
 	v.click("PATCH", v.cart.Path(), fmt.Sprintf(`{"email":"%s@example.com"}`, customer))
 	v.wantUnits(3)
@@ -116,7 +116,7 @@ func (v *soakVisit) watch() (stop func()) {
 
 // click waits for the think time, and then sends a request with the cart's last seen context.
 func (v *soakVisit) click(method, path, body string) harness.Response {
-	retry.Sleep(v.ctx, time.Second+rand.N(soakThinkTime))
+	retry.Sleep(v.ctx, time.Second+testutil.Duration(v.random, soakThinkTime))
 	a := v.request(method, path, body, append(v.cart.As, "Cart-Context", v.seen)...)
 	if seen := a.Header.Get("Cart-Context"); seen != "" {
 		v.seen = seen

@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"flag"
 	"fmt"
+	mathrand "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -54,6 +56,7 @@ func soakProgram(t *testing.T) string {
 type soak struct {
 	*harness.Cluster
 	t                    *testing.T
+	random               *mathrand.Rand
 	merchant             *harness.Merchant
 	program, database    string
 	dirs                 [3]string
@@ -68,7 +71,7 @@ func newSoak(t *testing.T) *soak {
 	server := pgtest.Start(t, "autovacuum=on", "autovacuum_naptime=5s")
 	s := &soak{
 		Cluster: &harness.Cluster{T: t, Key: harness.NewKey(t)}, t: t, merchant: harness.NewMerchant(t), program: soakProgram(t), database: server.URL,
-		products: filetest.New(t, ""), secrets: filetest.New(t, ""), certificates: t.TempDir(),
+		products: filetest.New(t, ""), secrets: filetest.New(t, ""), certificates: t.TempDir(), random: testutil.Rand(t),
 	}
 	t.Setenv("GOGC", fmt.Sprint(soakGOGC))      // disables the nodes' heap ballast, which would make a leak look small
 	t.Setenv("GODEBUG", "memprofilerate=32768") // sample more often, because the heaps are small

@@ -1,4 +1,3 @@
-// Package style checks the conventions of the Go sources that golangci-lint has no rule for. `make lint` runs it.
 package style
 
 import (
@@ -6,40 +5,17 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"path/filepath"
-	"strings"
 	"testing"
-
-	"cartd/internal/testutil"
 )
 
 // TestHeaders checks that the header of an if or switch statement only declares variables or assigns err. A reader who
 // skims the conditions would miss any other statement there.
 func TestHeaders(t *testing.T) {
-	fset := token.NewFileSet()
-	err := filepath.WalkDir(testutil.Path(), func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() && (entry.Name() == "node_modules" || entry.Name() == ".git") {
-			return fs.SkipDir
-		}
-		if !strings.HasSuffix(path, ".go") {
-			return nil
-		}
-		file, err := parser.ParseFile(fset, path, nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil || ast.IsGenerated(file) {
-			return err
-		}
+	forEachFile(t, ".go", func(fset *token.FileSet, file *ast.File) {
 		for _, stmt := range hiddenStatements(file) {
 			t.Errorf("%v: move this statement to its own line; a header may only declare variables or assign err", fset.Position(stmt.Pos()))
 		}
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestHiddenStatementsAreFound(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"go.uber.org/goleak"
 
@@ -16,6 +15,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -84,7 +84,7 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 			DELETE FROM cartd_ledger_searches WHERE through = 0`)
 		s.Erase("annabelle")
 		s.Equal("in the log before the scrub", inFiles("*-wal", "annabelle"), true)
-		time.Sleep(scrubEvery)
+		testutil.Sleep(scrubEvery)
 		s.Equal("in the log after the scrub", inFiles("*-wal", "annabelle"), false)
 		s.Erase("bartholomew")
 		s.Check(l.Close())

@@ -3,7 +3,6 @@ package sqlledger_test
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/holdtest"
 )
 
@@ -193,13 +193,14 @@ func TestConcurrentHoldsInAnyOrder(t *testing.T) {
 		const buyers, rounds, limit = 8, 12, 30
 		keys := []string{"a", "b", "c", "d"}
 		s := open(t)
+		random := testutil.Rand(t)
 		var sales atomic.Int64
 		var all sync.WaitGroup
 		for range buyers {
 			all.Go(func() {
 				for round := range rounds {
 					var holds []hold.Hold
-					for _, i := range rand.Perm(len(keys)) {
+					for _, i := range random.Perm(len(keys)) {
 						holds = append(holds, hold.Hold{Key: keys[i], Quantity: 1, Limit: limit})
 					}
 					o := holdtest.Fresh("", holds...)

@@ -18,6 +18,7 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 const day = 24 * time.Hour
@@ -193,8 +194,7 @@ func (n *node) stop() { n.o.Tasks.Stop() }
 
 // after returns the node's status after d.
 func (n *node) after(d time.Duration) Status {
-	time.Sleep(d)
-	synctest.Wait()
+	testutil.Sleep(d)
 	return n.Status()
 }
 

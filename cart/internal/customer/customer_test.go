@@ -19,6 +19,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -209,9 +210,9 @@ func TestOwnersRepairLateWritesInRankOrder(t *testing.T) {
 		id := s.logIn(guest)
 		s.writeLate(guest, 4)
 		s.Observe(guest, s.carts.get(guest))
-		time.Sleep(2 * repairStagger)
+		testutil.Sleep(2 * repairStagger)
 		s.wantUnits(id, 1)
-		time.Sleep(2 * repairDelay)
+		testutil.Sleep(2 * repairDelay)
 		s.wantUnits(id, 5)
 	})
 }
@@ -223,11 +224,11 @@ func TestReviewFindsLateWritesAndErasedTargets(t *testing.T) {
 		id := s.logIn(guest)
 		s.writeLate(guest, 4)
 		s.o.Tasks.Go(s.Review)
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		s.wantUnits(id, 5)
 
 		s.carts.put(id, &crdt.State{Erased: true})
-		time.Sleep(reviewEvery)
+		testutil.Sleep(reviewEvery)
 		if !s.carts.get(guest).Erased {
 			t.Error("the guest cart outlives its erased customer cart")
 		}
@@ -279,7 +280,7 @@ func TestSweep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newShop(t)
 			id := s.logIn(s.newGuest(1))
-			time.Sleep(test.age)
+			testutil.Sleep(test.age)
 			s.carts.rank, s.carts.behind = test.rank, test.behind
 			got, err := s.Sweep(t.Context(), time.Now(), 0, clock.Safeguard{
 				Delay: day,

@@ -33,7 +33,7 @@ func checkInvariant(t *testing.T, local *fakeStore, us *remote, history []string
 }
 
 func TestInvariantHoldsUnderFailures(t *testing.T) {
-	for seed := range testutil.InDefaultTier[uint64](3, 12) {
+	for _, seed := range testutil.Seeds(t, testutil.InDefaultTier(3, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runFailures(t, seed) })
 		})
@@ -98,7 +98,7 @@ func runFailures(t *testing.T, seed uint64) {
 		a := actions[choices[random.IntN(len(choices))]]
 		a.do()
 		history = append(history, a.name)
-		sleep(time.Duration(random.Int64N(int64(5*time.Millisecond) << random.IntN(13)))) // often within a step
+		testutil.Sleep(time.Duration(random.Int64N(int64(5*time.Millisecond) << random.IntN(13)))) // often within a step
 		checkInvariant(t, local, us, history)
 	}
 
@@ -107,7 +107,7 @@ func runFailures(t *testing.T, seed uint64) {
 	for i, n := range nodes {
 		n.locked(func() { n.follower = i > 0 })
 	}
-	sleep(maxRejectedDelay + time.Minute)
+	testutil.Sleep(maxRejectedDelay + time.Minute)
 	nodes[0].awaitCurrent(t, "us")
 	assertCovers(t, local, us)
 }

@@ -38,14 +38,14 @@ func TestRejectedCartsSurviveARestartAndATrimmedLog(t *testing.T) {
 			}
 			local.reject(ids...)
 			us.fill(carts, 0)
-			sleep(time.Minute)
+			testutil.Sleep(time.Minute)
 			assertRejected(t, n, carts)
 
 			n.stop()
 			us.trim()
 			local.reject()
 			n = start()
-			sleep(time.Minute)
+			testutil.Sleep(time.Minute)
 			assertCovers(t, local, us)
 			assertRejected(t, n, 0)
 			if n.logged(passStarted) > 0 {
@@ -63,11 +63,11 @@ func TestPullGoesOnWhileACartIsRejected(t *testing.T) {
 		local.reject(cartID(stuck)) // the first full pass meets it
 		n := start()
 		settle(t, n)
-		sleep(time.Hour)
+		testutil.Sleep(time.Hour)
 		before := us.sent()
 		for range hours {
 			us.edit(healthy, 2)
-			sleep(time.Hour)
+			testutil.Sleep(time.Hour)
 			us.trim()
 		}
 		assertRejected(t, n, 1)
@@ -81,10 +81,10 @@ func TestPullGoesOnWhileACartIsRejected(t *testing.T) {
 		// A new rejection does not wait for the long delay of the old one.
 		local.reject(cartID(stuck), cartID(locked))
 		us.edit(locked, 2)
-		sleep(2 * roundInterval)
+		testutil.Sleep(2 * roundInterval)
 		assertRejected(t, n, 2)
 		local.reject()
-		sleep(time.Minute)
+		testutil.Sleep(time.Minute)
 		assertCovers(t, local, us)
 		assertRejected(t, n, 0)
 	})
@@ -106,16 +106,16 @@ func TestRejectionDuringARetryIsKept(t *testing.T) {
 		local.reject()
 		us.locked(func() { us.roundTrip = time.Second })
 		n = start()
-		sleep(30 * time.Second)
+		testutil.Sleep(30 * time.Second)
 		if local.get(ids[0]) == nil || local.get(ids[len(ids)-1]) != nil {
 			t.Fatal("the retry is not under way")
 		}
 		local.reject(ids[0])
 		us.put(ids[0], edited(us.get(ids[0]), 2, 0))
-		sleep(20 * time.Minute)
+		testutil.Sleep(20 * time.Minute)
 		assertRejected(t, n, 1)
 		local.reject()
-		sleep(maxRejectedDelay + time.Minute)
+		testutil.Sleep(maxRejectedDelay + time.Minute)
 		assertCovers(t, local, us)
 	})
 }

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // The runs of a slotSet cover all its slots, and span exactly the gaps that are within the limit.
 func TestRunsOfSlots(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
 		density, gap := 1+random.IntN(20), random.IntN(12)

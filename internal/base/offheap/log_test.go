@@ -5,11 +5,13 @@ import (
 	"slices"
 	"testing"
 
+	"cartd/internal/testutil/property"
+
 	"pgregory.net/rapid"
 )
 
 func TestLogIsAnOrderedMap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var log Log
 		defer log.Clear()
 		var order []Key

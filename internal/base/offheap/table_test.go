@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 func TestMain(m *testing.M) {
@@ -30,7 +31,7 @@ var runs = rapid.Custom(func(t *rapid.T) (keys []Key) {
 })
 
 func TestTableIsAMap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var table Table
 		defer table.Clear()
 		model := map[Key]uint64{}

@@ -113,7 +113,7 @@ func TestAuditCounts(t *testing.T) {
 	}
 	f := newFakeRegion(t, 2)
 	began := time.Now()
-	r := start(t, f.options(seed(t)))
+	r := start(t, f.options(testutil.Seed(t)))
 	work(t, r, 800)
 	if v := audit(t, r); !v.OK() {
 		t.Fatalf("before: %v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -176,7 +176,7 @@ func TestAuditDatabase(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	began := time.Now()
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Carts, o.CartWrites = 2, 1000
 	o.Durability = func(cart int) string { return []string{"", "database"}[cart] }
 	r := start(t, o)
@@ -209,7 +209,7 @@ func TestAuditDatabase(t *testing.T) {
 // TestMinExclusionCost compares minExclusionCost with a brute-force search.
 func TestMinExclusionCost(t *testing.T) {
 	t.Parallel()
-	random := rand.New(rand.NewPCG(seed(t), 0))
+	random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	for range 2000 {
 		n := random.IntN(8)
 		units, cost := make([]int64, n), make([]int, n)

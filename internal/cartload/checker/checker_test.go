@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -28,21 +27,9 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-var seedFlag = flag.Uint64("workload.seed", 0, "seed of the clients; 0 draws one")
-
 func TestMain(m *testing.M) {
 	testutil.CollectLess()
 	goleak.VerifyTestMain(m)
-}
-
-func seed(t testing.TB) uint64 {
-	t.Helper()
-	s := *seedFlag
-	if s == 0 {
-		s = rand.Uint64()
-	}
-	t.Logf("-workload.seed=%d", s)
-	return s
 }
 
 // await polls ready until it returns true, and fails the test after two minutes.
@@ -97,7 +84,7 @@ func auditWithin(t testing.TB, r *Run, d time.Duration) Verdict {
 // Transient faults and the resulting retries are not violations.
 func TestCorrectRegionPasses(t *testing.T) {
 	t.Parallel()
-	s := seed(t)
+	s := testutil.Seed(t)
 	f := newFakeRegion(t, 3)
 	f.setFaults(randomFaults(s))
 	var observed atomic.Int64
@@ -323,7 +310,7 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 			t.Parallel()
 			f, hits := newFakeRegion(t, 3), make(map[string]bool)
 			test.spoil(f, func(what ...any) { hits[fmt.Sprintln(what...)] = true })
-			r := start(t, f.options(seed(t)))
+			r := start(t, f.options(testutil.Seed(t)))
 			await(t, fmt.Sprintf("the fault has taken effect %d times", test.hits), func() bool {
 				f.Lock()
 				defer f.Unlock()
@@ -362,7 +349,7 @@ func sawMore(c *fakecart.Cart, context string, lines map[string]int) bool {
 // A write that was given up may be applied after its client has moved on.
 func TestLateCommands(t *testing.T) {
 	t.Parallel()
-	s := seed(t)
+	s := testutil.Seed(t)
 	f := newFakeRegion(t, 2)
 	random := rand.New(rand.NewPCG(s, 1))
 	f.setFaults(func(int64) fakecart.Fault { return fakecart.Fault{Late: random.IntN(3) == 0} })
@@ -380,7 +367,7 @@ func TestLateCommands(t *testing.T) {
 func TestUnknownAssignment(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Rest = time.Hour // keep the real clients asleep; the test acts as the client
 	r := start(t, o)
 	got := r.newClient(0)
@@ -406,7 +393,7 @@ func TestFollowReady(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 3)
 	f.nodes[1].Unready.Store(true)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.FollowReady = true
 	r := start(t, o)
 	done := func() int64 { return r.Totals().Attempts }
@@ -453,7 +440,7 @@ func TestFollowReady(t *testing.T) {
 func TestRegions(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 4)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.FollowReady = true
 	for i := range o.Nodes {
 		o.Nodes[i].Region = []string{"eu", "us"}[i%2]
@@ -510,7 +497,7 @@ func TestRetryTimeout(t *testing.T) {
 	t.Parallel()
 	for _, unready := range []bool{false, true} {
 		f := newFakeRegion(t, 2)
-		o := f.options(seed(t))
+		o := f.options(testutil.Seed(t))
 		o.Patience, o.FollowReady = 500*time.Millisecond, unready // Start must get its first poll in that time
 		r := start(t, o)
 		await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 100 })
@@ -545,7 +532,7 @@ func TestContextLost(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	f := newFakeRegion(t, 2)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Carts, o.Patience = 7, 3*time.Second
 	r := start(t, o)
 	await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 200 })
@@ -576,7 +563,7 @@ func TestContextLost(t *testing.T) {
 func TestLaggingRegion(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Carts, o.CartWrites, o.Patience = 2, 1000, 3*time.Second
 	r := start(t, o)
 	await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 150 })
@@ -609,7 +596,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
 	var arrived, aborted atomic.Int64
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	type used struct{}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		arrived.Add(1)
@@ -646,7 +633,7 @@ func TestRefusedConnection(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	f.nodes[1].Close()
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	var refused atomic.Int64
 	o.Observe = func(a Attempt) {
 		if (a.Node == 1) == a.Connected || (a.Node == 1) != (a.Outcome == Unknown && a.Problem == cartclient.ConnectionRefused) {
@@ -682,7 +669,7 @@ func TestBalancerWithoutNodes(t *testing.T) {
 		_, _ = io.WriteString(w, "<html>\n")
 		return true
 	}
-	r := start(t, f.options(seed(t)))
+	r := start(t, f.options(testutil.Seed(t)))
 	work(t, r, testutil.Size[int64](150, 300))
 	if got := r.Totals(); pages.Load() == 0 || got.Retries[noNode] != pages.Load() {
 		t.Errorf("%d pages: %v", pages.Load(), got)
@@ -700,7 +687,7 @@ func TestHangingNode(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { arrived <- struct{}{}; <-hang }))
 	t.Cleanup(s.Close)
 	t.Cleanup(func() { close(hang) })
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Timeout = 50 * time.Millisecond
 	hanging := new(atomic.Bool)
 	f1 := f.nodes[1].URL
@@ -753,7 +740,7 @@ func TestHangingNode(t *testing.T) {
 func TestStartFails(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Patience = 50 * time.Millisecond
 	f.setFaults(fakecart.Every(1, fakecart.Fault{NotDurable: true}))
 	if _, err := Start(t.Context(), o); err == nil || !strings.Contains(err.Error(), "not-durable") {
@@ -773,7 +760,7 @@ func TestStartFails(t *testing.T) {
 func TestWeakerDurabilityIsWrong(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Durability = func(int) string { return "database" }
 	f.Intercept = func(_ int, _ http.ResponseWriter, q *http.Request) bool {
 		q.Header.Del("Cart-Durability")

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // sightings collects the Sightings that a run reports.
@@ -41,7 +43,7 @@ func TestFollow(t *testing.T) {
 			return events == 10
 		}
 		var s sightings
-		o := f.options(seed(t))
+		o := f.options(testutil.Seed(t))
 		for i := range o.Nodes {
 			o.Nodes[i].Region = string(rune('a' + i%regions))
 		}
@@ -78,7 +80,7 @@ func TestFollowReportsUnseenWrites(t *testing.T) {
 		return false
 	}
 	var s sightings
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Follow = s.follow(3, time.Second/2)
 	r := start(t, o)
 	await(t, "writes were seen", func() bool { return s.count() > 10 })
@@ -106,7 +108,7 @@ func TestOneNodeFollowsNothing(t *testing.T) {
 		t.Error("a stream was opened")
 		return true
 	}
-	o := f.options(seed(t))
+	o := f.options(testutil.Seed(t))
 	o.Follow = new(sightings).follow(3, time.Second)
 	work(t, start(t, o), 100)
 }

@@ -16,6 +16,8 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/property"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -24,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		pass := func() { time.Sleep(10 * time.Millisecond) }
+		pass := func() { testutil.Sleep(10 * time.Millisecond) }
 		w.play("eu-1 create")
 		pass()
 		w.play("eu-1 add 2 key=k; eu-1 add B 1")
@@ -148,7 +150,7 @@ func TestBounds(t *testing.T) {
 
 // For any script, the history must end at the cart's real quantities and have a sentence for each line.
 func TestRandomScripts(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		w := newWorld(t)
 		w.play("eu-1 create; sync")
 		var script []string

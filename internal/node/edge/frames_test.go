@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil"
+
 	"golang.org/x/net/http2"
 )
 
@@ -16,7 +18,7 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		"headers without an end": func(c *client) {
 			check(c.t, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: []byte{0x82}}))
 			for range 4 {
-				advance(time.Second)
+				testutil.Sleep(time.Second)
 				check(c.t, c.framer.WriteContinuation(3, false, nil))
 			}
 		},
@@ -26,15 +28,15 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 				c := s.connect("192.0.2.1").get("/204/0")
-				advance(time.Minute)
+				testutil.Sleep(time.Minute)
 				due := time.Now().Add(headerTimeout)
 				send(c)
-				advance(time.Until(due) - sweepEvery)
+				testutil.Sleep(time.Until(due) - sweepEvery)
 				wantOpen(t, "o", c)
 				if n := s.Stats().Unread; n < headerBytes {
 					t.Errorf("got %d unread bytes, want at least the header limit", n)
 				}
-				advance(untilStalled)
+				testutil.Sleep(untilStalled)
 				wantOpen(t, "x", c)
 			})
 		})
@@ -53,11 +55,11 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 			nonReader.get("/429/100")
 			following.get("/stream")
 		}
-		advance(untilStalled)
+		testutil.Sleep(untilStalled)
 		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
 			t.Errorf("got delays for the same network: %t, for another: %t; want true, false", own, other)
 		}
-		advance(smallTimeout)
+		testutil.Sleep(smallTimeout)
 		if paced("192.0.2.1") {
 			t.Error("requests are still delayed after the backlog has cleared")
 		}

@@ -18,6 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/internal/testutil"
+
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
@@ -29,12 +31,6 @@ const (
 	untilStalled  = 3 * sweepEvery // after this long, every wait counts as stalled
 	proxy         = "10.0.0.1"
 )
-
-// advance moves the synctest clock forward by d, and waits until all goroutines are blocked.
-func advance(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
-}
 
 // pipes is a listener for unbuffered in-memory connections.
 type pipes struct {
@@ -110,7 +106,7 @@ func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 		l := Guard(server, &pipes{conns: make(chan net.Conn)}, o)
 		go func() { _ = server.Serve(l) }() // synctest waits for this goroutine
 		t.Cleanup(func() {
-			advance(time.Minute)
+			testutil.Sleep(time.Minute)
 			server.Close()
 			if s := l.Stats(); s.Connections != 0 || s.Unread != 0 || len(l.networks) != 0 || len(l.waits) != 0 || l.sweeping {
 				t.Errorf("resources remain after the test: %+v, %d networks, %d waits, sweeping: %t", s, len(l.networks), len(l.waits), l.sweeping)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 func TestNewConnectionDisplacesSpareOne(t *testing.T) {
@@ -44,7 +46,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 		wantOpen(t, "oxo", stream, nonReader, second)
 
 		third := s.dial("203.0.113.1")
-		advance(10 * time.Second)
+		testutil.Sleep(10 * time.Second)
 		wantOpen(t, "ooo", stream, second, third)
 		if n := s.Stats().Connections; n != 2 {
 			t.Errorf("got %d connections, want 2", n)
@@ -54,7 +56,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 
 		fourth := s.dial("203.0.113.1")
 		s.Close()
-		advance(0)
+		testutil.Sleep(0)
 		wantOpen(t, "oox", second, third, fourth)
 	})
 }
@@ -63,7 +65,7 @@ func TestIdleHTTP2IsDisplaced(t *testing.T) {
 	withSite(t, Options{Connections: 2, TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		stream, idle := s.connect("192.0.2.1").get("/stream"), s.connect("192.0.2.1").get("/204/0")
 		check(t, stream.framer.WriteWindowUpdate(1, 100))
-		advance(untilStalled)
+		testutil.Sleep(untilStalled)
 		wantOpen(t, "oxo", stream, idle, s.connect("198.51.100.1"))
 	})
 }
@@ -86,7 +88,7 @@ func TestHTTPS(t *testing.T) {
 				if err != nil || n != size || response.ProtoMajor != version {
 					t.Errorf("%s: %s, %d bytes, %v", path, response.Proto, n, err)
 				}
-				advance(time.Minute)
+				testutil.Sleep(time.Minute)
 			}
 			wantOpen(t, "o", c)
 		})
@@ -99,7 +101,7 @@ func TestWithoutHandshake(t *testing.T) {
 		if got, _ := io.ReadAll(plain); !strings.HasPrefix(string(got), "HTTP/1.0 400") {
 			t.Errorf("plain HTTP request: got %q, want status 400", got)
 		}
-		advance(headerTimeout)
+		testutil.Sleep(headerTimeout)
 		wantOpen(t, "xx", silent, plain)
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 func overBothProtocols(t *testing.T, o Options, test func(*testing.T, *site)) {
@@ -22,14 +24,14 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 		for _, path := range []string{"/429/100", "/200/100", "/200/100000", "/stream"} {
 			clients = append(clients, s.connect("192.0.2.1").get(path))
 		}
-		advance(smallTimeout - sweepEvery)
+		testutil.Sleep(smallTimeout - sweepEvery)
 		wantOpen(t, "ooooo", clients...)
 		if n := s.Stats().Unread; n < 100_000+5*requestCost {
 			t.Errorf("got %d unread bytes, want at least the large response and five requests", n)
 		}
-		advance(untilStalled)
+		testutil.Sleep(untilStalled)
 		wantOpen(t, "oxxoo", clients...)
-		advance(writeTimeout)
+		testutil.Sleep(writeTimeout)
 		if stats := s.Stats(); stats.Unread != 0 || stats.TimedOut != 2 {
 			t.Errorf("%+v", stats)
 		}
@@ -39,11 +41,11 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 func TestSmallResponseBehindDownload(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		c := s.connect("192.0.2.1").get("/200/50000").get("/200/100")
-		advance(20 * time.Second)
+		testutil.Sleep(20 * time.Second)
 		check(t, c.framer.WriteWindowUpdate(1, 50_000))
-		advance(time.Second) // the small response's timeout only starts now
+		testutil.Sleep(time.Second) // the small response's timeout only starts now
 		check(t, c.framer.WriteWindowUpdate(3, 100))
-		advance(time.Minute)
+		testutil.Sleep(time.Minute)
 		wantOpen(t, "o", c)
 	})
 }
@@ -66,7 +68,7 @@ func TestBudgets(t *testing.T) {
 				for _, request := range test.requests {
 					from, path, _ := strings.Cut(request, " ")
 					clients = append(clients, s.connect(from).get(path))
-					advance(untilStalled)
+					testutil.Sleep(untilStalled)
 				}
 				wantOpen(t, test.want, clients...)
 				if stats := s.Stats(); stats.Unread > s.options.Unread || stats.OverBudget != strings.Count(test.want, "x") {
@@ -82,7 +84,7 @@ func TestBudgets(t *testing.T) {
 func TestHeadersCount(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		s.connect("192.0.2.1").get("/404/100", slices.Repeat([]string{"cookie", strings.Repeat("x", 1000)}, 30)...)
-		advance(untilStalled)
+		testutil.Sleep(untilStalled)
 		if n := s.Stats().Unread; n < requestCost+30_000 {
 			t.Errorf("got %d unread bytes, want at least the request and its headers", n)
 		}

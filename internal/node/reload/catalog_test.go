@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/internal/catalog"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -78,7 +79,7 @@ func TestCatalogIsReadWhileItSettles(t *testing.T) {
 				}
 				awaitChange := func() {
 					for range 1000 {
-						time.Sleep(catalogEvery)
+						testutil.Sleep(catalogEvery)
 						if summary, _ := f.load(); summary != nil {
 							return
 						}

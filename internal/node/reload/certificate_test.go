@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/internal/keyfile"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -78,7 +79,7 @@ func TestCertificateOutOfDate(t *testing.T) {
 			if got := log.String(); !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("after %d h: got %q, want %q", hour, got, want)
 			}
-			time.Sleep(time.Hour)
+			testutil.Sleep(time.Hour)
 		}
 	})
 }

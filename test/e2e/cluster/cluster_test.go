@@ -5,7 +5,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"syscall"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -23,11 +23,7 @@ import (
 func TestCluster(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	seed := *harness.ClusterSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-cluster.seed=%d", seed)
+	seed := testutil.Seed(t)
 	server := pgtest.Start(t)
 	c := harness.NewCluster(t, 3, server.URL)
 	r := harness.StartWorkload(c, checker.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
 	"sync"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 	"cartd/test/internal/variant"
@@ -22,10 +24,11 @@ import (
 
 // rush is a group of shoppers with separate carts, who compete for one key.
 type rush struct {
-	t     testing.TB
-	send  backEnd
-	key   string
-	began time.Time
+	t      testing.TB
+	send   backEnd
+	random *rand.Rand
+	key    string
+	began  time.Time
 
 	mu      sync.Mutex
 	history []porcupine.Operation
@@ -40,8 +43,8 @@ func (m *market) asBackEnd(lost func(), method, path, body string, headers ...st
 }
 
 // runRush returns the history of a rush for a new key.
-func runRush(t testing.TB, send backEnd) []porcupine.Operation {
-	r := &rush{t: t, send: send, key: cryptorand.Text(), began: time.Now()}
+func runRush(t testing.TB, random *rand.Rand, send backEnd) []porcupine.Operation {
+	r := &rush{t: t, send: send, random: random, key: cryptorand.Text(), began: time.Now()}
 	// Most shoppers open first, so that they all pay at the same moment. The last one opens while they pay.
 	const last = len(rushDemands) - 1
 	var checkouts [last]string
@@ -86,10 +89,10 @@ func (r *rush) shop(shopper int, checkout string) {
 		r.readUsage()
 		switch done.outcome {
 		case "pending":
-			next.verb = anyOf([]string{"fail", "fail", "pay", "complete", "cancel"})
+			next.verb = anyOf(r.random, []string{"fail", "fail", "pay", "complete", "cancel"})
 			next.attempt = done.attempt
 		case "failed", "hold-unavailable":
-			next.verb = anyOf([]string{"pay", "pay", "complete"})
+			next.verb = anyOf(r.random, []string{"pay", "pay", "complete"})
 		default:
 			return
 		}
@@ -144,7 +147,8 @@ func TestLinearizableHoldsFindPlantedBugs(t *testing.T) {
 			}
 			return a
 		}
-		return func() bool { return porcupine.CheckOperations(holdsModel, runRush(t, send)) }
+		random := testutil.Rand(t)
+		return func() bool { return porcupine.CheckOperations(holdsModel, runRush(t, random, send)) }
 	}
 	t.Run("no bug", func(t *testing.T) {
 		linearizable := start(t, "")

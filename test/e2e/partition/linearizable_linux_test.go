@@ -26,6 +26,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"cartd/gossip"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -53,7 +54,7 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 	var rushes [][]porcupine.Operation
 	shopping.Go(func() {
 		for !closing.Load() && !t.Failed() {
-			rushes = append(rushes, runRush(t, m.asBackEnd))
+			rushes = append(rushes, runRush(t, m.random, m.asBackEnd))
 		}
 	})
 	t.Cleanup(shopping.Wait)
@@ -99,6 +100,7 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 // market is a deployment of two regions with three nodes each.
 type market struct {
 	*twoRegions
+	random *rand.Rand
 	began  time.Time
 	opened atomic.Int64
 }
@@ -110,7 +112,7 @@ func newMarket(t *testing.T) *market {
 	w.us = harness.NewSite(t, key, 3, w.Args("--ledger-url", w.ledger, "--products", products, "--region", "us", "--join-wan", w.eu.Machines[0].Outside+harness.WANPort)...)
 	w.eu.URL, w.us.URL = pgtest.New(t), pgtest.New(t)
 	w.start()
-	return &market{twoRegions: w, began: time.Now()}
+	return &market{twoRegions: w, random: testutil.Rand(t), began: time.Now()}
 }
 
 // injectFaults repeats a partition, a kill, a heal and a restart until the given number of checkouts has been opened.
@@ -123,7 +125,7 @@ func (m *market) injectFaults(checkouts int64) (rounds int) {
 		}
 	}
 	for ; m.opened.Load() < checkouts && !m.T.Failed(); rounds++ {
-		victim := anyOf(m.machines())
+		victim := anyOf(m.random, m.machines())
 		for _, step := range []func(){m.cut, victim.Kill, m.heal, func() { victim.Start() }} {
 			awaitProgress()
 			step()
@@ -133,9 +135,9 @@ func (m *market) injectFaults(checkouts int64) (rounds int) {
 	return rounds
 }
 
-func anyOf[T any](all []T) T { return all[rand.IntN(len(all))] }
+func anyOf[T any](random *rand.Rand, all []T) T { return all[random.IntN(len(all))] }
 
-func (m *market) anySite() *harness.Site { return anyOf([]*harness.Site{m.eu, m.us}) }
+func (m *market) anySite() *harness.Site { return anyOf(m.random, []*harness.Site{m.eu, m.us}) }
 
 // request sends a request to a random node of the given region. After an error, a 503 or cart-not-found, it retries
 // with the same idempotency key in any region.
@@ -149,7 +151,7 @@ func (m *market) requestNotingLosses(lost func(), in *harness.Site, method, path
 	defer cancel()
 	headers = append([]string{"Idempotency-Key", cryptorand.Text()}, headers...)
 	for pace := time.Tick(50 * time.Millisecond); ; in = m.anySite() {
-		a, err := in.Node(rand.IntN(3)).Call(method, path, body, headers...)
+		a, err := in.Node(m.random.IntN(3)).Call(method, path, body, headers...)
 		if err == nil && a.Status != http.StatusServiceUnavailable && outcome(a) != "cart-not-found" {
 			return a
 		}
@@ -232,14 +234,14 @@ func (b *buyer) got(a harness.Response, outcomes ...string) bool {
 
 func (b *buyer) act(in *harness.Site) {
 	c := b.asGuest
-	if b.loggedIn.Load() || rand.IntN(5) == 0 {
+	if b.loggedIn.Load() || b.random.IntN(5) == 0 {
 		c = b.own
 	}
-	switch n := rand.IntN(36); {
+	switch n := b.random.IntN(36); {
 	case n == 0:
 		b.logIn(in)
 	case n < 9 || n >= 30:
-		b.settle(in, anyOf([]string{"complete", "complete", "complete", "cancel", "pay", "pay", "pay", "fail"}))
+		b.settle(in, anyOf(b.random, []string{"complete", "complete", "complete", "cancel", "pay", "pay", "pay", "fail"}))
 	default:
 		saw := b.request(in, "GET", c.Path(), "", c.As...)
 		if b.got(saw, "active", "cart-merged") && n < 26 {
@@ -267,7 +269,7 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 		return saw
 	}
 	verb, headers, removes := "add", c.As, unitSet(0)
-	if kind := rand.IntN(8); kind < 3 {
+	if kind := b.random.IntN(8); kind < 3 {
 		verb, headers, removes = "set", withContext(c, saw), units(saw)&lineUnits(line)
 		if kind == 0 {
 			unit, quantity = 0, 0
@@ -280,7 +282,7 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 	}
 	body := fmt.Sprintf(`{"operations":[{"type":%q,"sku":"%c","quantity":%d,"operation_id":"00000000-0000-4000-8000-%012d"}]}`,
 		verb, buyersSKUs[line], quantity, n)
-	for _, in := range anyOf([][]*harness.Site{{in}, {in}, {b.anySite(), in}}) { // sometimes sent twice, as if a response had been lost
+	for _, in := range anyOf(b.random, [][]*harness.Site{{in}, {in}, {b.anySite(), in}}) { // sometimes sent twice, as if a response had been lost
 		if b.got(b.request(in, "POST", c.Path()+"/operations", body, headers...), "", "cart-merged") {
 			b.acknowledged.Or(unit)
 			b.gone.Or(removes)
@@ -308,9 +310,9 @@ func (b *buyer) open(in *harness.Site, c harness.HeldCart, saw harness.Response)
 // settle sends verb for a checkout that is being paid, or for one of the buyer's three most recent ones.
 func (b *buyer) settle(in *harness.Site, verb string) {
 	b.mu.Lock()
-	offer := len(b.offers) - 1 - rand.IntN(3)
-	if paying := slices.Collect(maps.Keys(b.paying)); len(paying) > 0 && (verb == "fail" || rand.IntN(3) == 0) {
-		offer = anyOf(paying)
+	offer := len(b.offers) - 1 - b.random.IntN(3)
+	if paying := slices.Collect(maps.Keys(b.paying)); len(paying) > 0 && (verb == "fail" || b.random.IntN(3) == 0) {
+		offer = anyOf(b.random, paying)
 	}
 	attempt := b.paying[offer]
 	b.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -25,6 +26,7 @@ type platform struct {
 	t        *testing.T
 	merchant *harness.Merchant
 	settings []string
+	random   *rand.Rand
 
 	mu     sync.Mutex
 	routed []*harness.Process
@@ -32,7 +34,7 @@ type platform struct {
 
 func newPlatform(t *testing.T) *platform {
 	m := harness.NewMerchant(t)
-	return &platform{t: t, merchant: m, settings: []string{
+	return &platform{t: t, merchant: m, random: testutil.Rand(t), settings: []string{
 		"CARTD_PLATFORM_ENV=true", "DATABASE_URL=" + pgtest.New(t),
 		"CARTD_LISTEN=127.0.0.1:8080", "CARTD_ADMIN_LISTEN=127.0.0.1:0", "CARTD_DRAIN_TIME=200ms", "CARTD_RATE_LIMIT=0",
 		"CARTD_API_KEYS=" + filetest.Content(t, m.APIKeys),
@@ -92,7 +94,7 @@ func (p *platform) unroute(instance *harness.Process) {
 func (p *platform) pick() *harness.Process {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.routed[rand.IntN(len(p.routed))]
+	return p.routed[p.random.IntN(len(p.routed))]
 }
 
 // awaitAlone waits until an instance that has shared its database serves carts from memory.

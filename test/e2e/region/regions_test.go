@@ -5,7 +5,6 @@ package region
 import (
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 	"cartd/gossip/replication"
 	"cartd/internal/cartload/checker"
 	"cartd/internal/node"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -62,11 +62,7 @@ func cartContexts(c *harness.Cluster, i int, paths []string) map[string]string {
 func TestRegionIsLost(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	seed := *harness.ClusterSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-cluster.seed=%d", seed)
+	seed := testutil.Seed(t)
 	us := pgtest.New(t)
 	regions := harness.StartRegions(t, 2, []harness.RegionOn{{Name: "eu", Database: pgtest.New(t)}, {Name: "us", Database: us}})
 	harness.AwaitRegions(t, regions)

@@ -18,6 +18,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/base/retry"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -44,7 +45,7 @@ func TestFlashSale(t *testing.T) {
 	})
 
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	s := &flashSale{t: t, ctx: ctx, shop: startFlashShop(t), workers: make(chan struct{}, flashWorkers)}
+	s := &flashSale{t: t, ctx: ctx, random: testutil.Rand(t), shop: startFlashShop(t), workers: make(chan struct{}, flashWorkers)}
 	specs := []harness.RegionOn{{Name: "eu", Database: pgtest.New(t)}, {Name: "us", Database: pgtest.New(t)}}
 	args := append(s.shop.args, "--ledger-url", primary.Either(standby), "--ledger-timeout", "5s", "--checkout-ttl", "5s")
 	s.regions = harness.StartRegions(t, 2, specs, args...)
@@ -82,6 +83,7 @@ func TestFlashSale(t *testing.T) {
 type flashSale struct {
 	t       *testing.T
 	ctx     context.Context
+	random  *rand.Rand
 	shop    *flashShop
 	regions []*harness.Cluster
 	workers chan struct{}
@@ -100,7 +102,7 @@ type payment struct {
 func (s *flashSale) send(method, path, body string, headers ...string) harness.Response {
 	headers = append(headers, "Idempotency-Key", cryptorand.Text())
 	for s.ctx.Err() == nil {
-		a, err := s.regions[rand.IntN(2)].Node(rand.IntN(2)).Call(method, path, body, headers...)
+		a, err := s.regions[s.random.IntN(2)].Node(s.random.IntN(2)).Call(method, path, body, headers...)
 		if err == nil && a.Status != http.StatusServiceUnavailable {
 			return a
 		}
@@ -126,7 +128,7 @@ func (s *flashSale) buy(shopper int) {
 		case refusal == nil:
 			return
 		case *refusal.PaymentsPending:
-			retry.Sleep(s.ctx, 2*time.Second+rand.N(4*time.Second))
+			retry.Sleep(s.ctx, 2*time.Second+testutil.Duration(s.random, 4*time.Second))
 		case w.sku != limitedSKU || w.code == "":
 			return
 		case refusal.DiscountCode != nil:

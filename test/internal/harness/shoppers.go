@@ -2,18 +2,14 @@ package harness
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
 	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil"
 )
-
-// ClusterSeed is the -cluster.seed flag, which replays the requests of a failed run.
-var ClusterSeed = flag.Uint64("cluster.seed", 0, "random seed for the workload's clients; 0 picks one")
 
 // StartWorkload starts checker clients against the cluster. The clients follow a node to its new address when it is
 // replaced.
@@ -41,12 +37,8 @@ type Shoppers struct {
 func SendShoppers(t *testing.T, regions ...*Cluster) Shoppers {
 	t.Helper()
 	o := checker.Options{
-		Carts: 12, Clients: 4, Rest: 80 * time.Millisecond, Seed: *ClusterSeed, FollowReady: true, Patience: 3 * time.Minute,
+		Carts: 12, Clients: 4, Rest: 80 * time.Millisecond, Seed: testutil.Seed(t), FollowReady: true, Patience: 3 * time.Minute,
 	}
-	if o.Seed == 0 {
-		o.Seed = rand.Uint64()
-	}
-	t.Logf("-cluster.seed=%d", o.Seed)
 	for r, c := range regions {
 		for i := range c.Nodes {
 			o.Nodes = append(o.Nodes, checker.Node{

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/internal/testutil"
 )
 
 func TestOrder(t *testing.T) {
@@ -67,7 +68,7 @@ func TestOverload(t *testing.T) {
 					late.Add(1)
 				}
 			})
-			time.Sleep(work / slots / 3)
+			testutil.Sleep(work / slots / 3)
 		}
 		all.Wait()
 		if inTime.Load() < calls/3 || late.Load() > 0 || rejectedCompletions.Load() > 0 {

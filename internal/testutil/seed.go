@@ -1,0 +1,77 @@
+package testutil
+
+import (
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+)
+
+const (
+	seedVariable = "SEED"
+	defaultSeed  = 1
+)
+
+// DefaultSeeds reports whether SEED is unset. Only the default seeds are known to reach every case that a test counts.
+func DefaultSeeds() bool { return os.Getenv(seedVariable) == "" }
+
+// RandomSeeds reports whether SEED is "random", as in make stress.
+func RandomSeeds() bool { return os.Getenv(seedVariable) == "random" }
+
+// Seed returns the seed of a random test. By default it is fixed, so that an old fault does not fail an unrelated change.
+// SEED=random draws and logs a new one, and SEED=17 replays that one. The result is never 0.
+func Seed(tb testing.TB) uint64 {
+	tb.Helper()
+	if DefaultSeeds() {
+		return defaultSeed
+	}
+	if RandomSeeds() {
+		seed := 1 + rand.Uint64N(1e12)
+		tb.Logf("SEED=%d", seed)
+		return seed
+	}
+	text := os.Getenv(seedVariable)
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || seed == 0 {
+		tb.Fatalf(`SEED is %q, want a positive number or "random"`, text)
+	}
+	return seed
+}
+
+// Seeds returns n consecutive seeds that start at [Seed], or only that seed if it is being replayed.
+func Seeds(tb testing.TB, n int) []uint64 {
+	tb.Helper()
+	first := Seed(tb)
+	if !DefaultSeeds() && !RandomSeeds() {
+		return []uint64{first}
+	}
+	seeds := make([]uint64, n)
+	for i := range seeds {
+		seeds[i] = first + uint64(i)
+	}
+	return seeds
+}
+
+// Rand returns a generator that starts from [Seed]. It is safe for concurrent use.
+func Rand(tb testing.TB) *rand.Rand {
+	tb.Helper()
+	return rand.New(&lockedSource{source: rand.NewPCG(Seed(tb), 0)})
+}
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
+}
+
+// Duration returns a random duration in [0, limit).
+func Duration(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
+}
