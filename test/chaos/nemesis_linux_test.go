@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil/proc"
 )
 
 // nemesis describes a fault, the cluster that it needs, and the guarantees that must hold.
@@ -113,7 +114,9 @@ func kill(c *cluster) {
 func pauseNode(c *cluster) {
 	v := c.victim()
 	v.excuse()
-	v.signal(syscall.SIGSTOP)
+	if err := proc.Suspend(v.cmd.Process.Pid); err != nil {
+		c.t.Fatal(err)
+	}
 	c.sleepUntilFaultEnd()
 	v.signal(syscall.SIGCONT)
 }

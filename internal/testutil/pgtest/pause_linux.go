@@ -6,8 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"testing"
+
+	"cartd/internal/testutil/proc"
 )
 
 // Pause suspends all server processes until [Server.Resume], so that the server appears to hang. It returns their pids.
@@ -16,7 +17,7 @@ func (s *Server) Pause(tb testing.TB) []int {
 	pids, err := processes(s.Pid())
 	s.paused = pids
 	if err == nil {
-		err = signalAll(pids, syscall.SIGSTOP)
+		err = proc.Suspend(pids...)
 	}
 	if err != nil {
 		tb.Fatal(errors.Join(err, s.resume()))
@@ -35,7 +36,7 @@ func (s *Server) Resume(tb testing.TB) {
 func (s *Server) resume() error {
 	pids := s.paused
 	s.paused = nil
-	return signalAll(pids, syscall.SIGCONT)
+	return proc.Resume(pids...)
 }
 
 func (s *Server) killAll() error { return KillPostmaster(s.Pid()) }
@@ -44,23 +45,14 @@ func (s *Server) killAll() error { return KillPostmaster(s.Pid()) }
 // committing.
 func KillPostmaster(pid int) error {
 	pids, err := processes(pid)
-	return errors.Join(err, signalAll(pids, syscall.SIGKILL))
-}
-
-func signalAll(pids []int, signal syscall.Signal) (err error) {
-	for _, pid := range pids {
-		if e := syscall.Kill(pid, signal); !errors.Is(e, syscall.ESRCH) { // ESRCH means that it has already exited
-			err = errors.Join(err, e)
-		}
-	}
-	return err
+	return errors.Join(err, proc.Kill(pids...))
 }
 
 // processes returns the pids of a postmaster and its children. It first suspends the postmaster, so that no new
 // children appear.
 func processes(postmaster int) ([]int, error) {
 	pids := []int{postmaster}
-	if err := syscall.Kill(postmaster, syscall.SIGSTOP); err != nil {
+	if err := proc.Suspend(postmaster); err != nil {
 		return pids, err
 	}
 	all, err := filepath.Glob("/proc/[0-9]*/stat")

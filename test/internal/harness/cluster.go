@@ -49,6 +49,7 @@ func NewClusterWith(t testing.TB, key string, size int, url string, args ...stri
 		c.Nodes = append(c.Nodes, n)
 	}
 	c.AwaitLinked()
+	c.awaitLedgers()
 	return c
 }
 

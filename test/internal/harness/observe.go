@@ -110,6 +110,38 @@ func (p *Process) AwaitCheck(name, text string) {
 	})
 }
 
+// awaitLedger waits until the node has reached its ledger, or has failed to. A node serves carts before then, but returns
+// 503 for checkouts.
+func (p *Process) awaitLedger() {
+	p.T.Helper()
+	Await(p.T, "the node has tried its ledger", func() bool {
+		c := p.Status().Checkout
+		return c == nil || c.LastError != "" || c.LedgerID != ""
+	})
+}
+
+// awaitComparedLedger is like awaitLedger, but also waits until the other nodes have announced their ledgers.
+func (p *Process) awaitComparedLedger() {
+	p.T.Helper()
+	p.awaitLedger()
+	Await(p.T, "the node has compared its ledger", func() bool {
+		c := p.Status().Checkout
+		return c == nil || c.LastError != "" || c.Refusal != "" || !c.Uncompared
+	})
+}
+
+// awaitLedgers waits for the ledger of each node. A comparison that needs other regions is left to [AwaitRegions].
+func (c *Cluster) awaitLedgers() {
+	c.T.Helper()
+	for _, n := range c.Nodes {
+		if n.Status().WANAddress == "" {
+			n.awaitComparedLedger()
+		} else {
+			n.awaitLedger()
+		}
+	}
+}
+
 func (p *Process) awaitReady(want bool) {
 	p.T.Helper()
 	Eventually(p.T, func() error {

@@ -42,13 +42,15 @@ func Environment() []string {
 	return environ
 }
 
-// Start starts cartd on a data directory and waits until it serves. It listens on free ports unless args override them.
+// Start starts cartd on a data directory and waits until it serves and has tried its ledger. It listens on free ports
+// unless args override them.
 func Start(t testing.TB, dir string, args ...string) *Process {
 	t.Helper()
 	p := Launch(t, dir, args...)
 	if p.API == "" {
 		t.Fatalf("cartd did not start:\n%s", p.Output())
 	}
+	p.awaitLedger()
 	return p
 }
 
@@ -177,5 +179,6 @@ func StartOn(t testing.TB, args ...string) *Process {
 	if p.API == "" {
 		t.Fatalf("cartd did not start:\n%s", p.Output())
 	}
+	p.awaitLedger()
 	return p
 }

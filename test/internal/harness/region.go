@@ -31,6 +31,7 @@ func AwaitRegions(t testing.TB, regions []*Cluster) {
 	for _, r := range regions {
 		for i := range r.Nodes {
 			Await(t, "a node reaches the other regions", func() bool { return r.Node(i).Reaches(len(regions) - 1) })
+			r.Node(i).awaitComparedLedger()
 		}
 	}
 }

@@ -136,6 +136,7 @@ func (s *Site) StartAll() {
 	for _, m := range s.Machines {
 		m.awaitReady(true)
 	}
+	s.awaitLedgers()
 }
 
 // StopAll sends SIGTERM to all nodes at once, and requires clean exits.
