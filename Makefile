@@ -31,10 +31,9 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off -timeout 30m
 LOW_PRIORITY := -timeout 2h
 
 # go test starts packages in the order given. Starting these first keeps both cores busy until the end.
-SLOWEST := ./test/browser ./test/sim ./test/e2e/...
+SLOWEST := ./test/sim ./test/e2e/...
 
-# The release tier, in the order that CI runs it. example-check measures response times, so it comes after the checks that
-# CI runs beside others.
+# The release tier, in the order that CI runs it.
 RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade released compat mutation endure-short inputs module-check package-check deploy-check peers-check example-check
 
 .DEFAULT_GOAL := help
@@ -65,14 +64,19 @@ tools-dir:
 	@echo '$(TOOLS)'
 
 e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
-	@$(E2E) $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES)
+ifeq ($(PACKAGES),./...)
+	@$(E2E) $(SLOWEST) $$($(GO) list -tags e2e ./... | grep -v /test/browser)
+	@$(E2E) ./test/browser # alone, because Chromium needs both cores
+else
+	@$(E2E) $(PACKAGES)
+endif
 
 # At the small sizes, a package adds to the default tier only if it has tests that the default tier skips.
 WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(Long|InDefaultTier|SkipUnlessLong|Tool)\b|pgtest\.Start' | \
 	xargs grep -L '^//go:build release')))
 
-e2e-short: ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions
-	@TEST_SIZE=small $(E2E) $(SLOWEST) $(WITH_SLOW_TESTS)
+e2e-short: e2e-browser ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions
+	@TEST_SIZE=small $(E2E) $(SLOWEST) $(filter-out ./test/browser/,$(WITH_SLOW_TESTS))
 
 # CI runs e2e-short in parts. The models never wait for a real clock, so they can run at the lowest priority.
 MODELS := ./test/sim/ ./cart/rules/ ./gossip/replication/
@@ -82,10 +86,12 @@ e2e-models:
 # The other slow tests are left to make deploy-check and make race, unless the latter skips or shortens some in their package.
 NOT_ALL_IN_RACE = $(shell printf '%s\n' $(WITH_SLOW_TESTS) | grep -E '/($(SEQUENTIAL)|$(PROCESSES))/$$') \
 	$(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.Race|go:build.*race|/internal/harness"'))
-# Most of these packages wait for their nodes, and use less than half a core.
 e2e-processes:
-	@TEST_SIZE=small $(E2E) -p 3 ./test/browser ./test/e2e/... \
-		$(filter-out $(MODELS) ./test/deploy/,$(filter $(NOT_ALL_IN_RACE),$(WITH_SLOW_TESTS)))
+	@TEST_SIZE=small $(E2E) ./test/e2e/... \
+		$(filter-out $(MODELS) ./test/browser/ ./test/deploy/,$(filter $(NOT_ALL_IN_RACE),$(WITH_SLOW_TESTS)))
+
+e2e-browser:
+	@TEST_SIZE=small $(E2E) ./test/browser
 
 ##@ Source code
 
@@ -165,6 +171,12 @@ race: ## run the in-process tests of the default and end-to-end tiers under the 
 race-build:
 	@CGO_ENABLED=1 $(GO) list $(RACE_FLAGS) -export -test -f '{{""}}' $(RACE_PACKAGES)
 
+# Repeating all tests in full would take days.
+stress: LIMIT ?= $(if $(ONLY),0,3)
+stress: COUNT =
+stress: ## repeat the tests in PACKAGES with new seeds beside a busy loop: those that match ONLY in full, or all for LIMIT (3) seconds each
+	@ONLY='$(value ONLY)' COUNT='$(COUNT)' LIMIT='$(LIMIT)' .ci/stress $(PACKAGES)
+
 INSTRUMENT = -fuzz .
 fuzz: ## run every fuzz target in PACKAGES for FUZZTIME, guided by coverage
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
@@ -206,7 +218,7 @@ chaos-short: ## run every chaos fault for 4 s, and destroy one region
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
-	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12
+	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 6
 
 released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
@@ -264,12 +276,12 @@ package-check: ## build and install the packages, and run the commands in the RE
 chaos: DURATION ?= 15s
 chaos: ## inject each fault, or NEMESIS=kill,loss, into a cluster for DURATION (15s); CARTD= tests another binary or source directory (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^TestChaos$$' -v -timeout 1h \
-		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(LIGHT),-chaos.light) $(if $(SEED),-chaos.seed $(SEED)) \
+		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(LIGHT),-chaos.light) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 chaos-region: ROUNDS = 20
 chaos-region: ## destroy a region while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
-	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
+	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS)
 
 logins: ROUNDS = 10
 logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)

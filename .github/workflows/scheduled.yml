@@ -1,0 +1,40 @@
+# Searches for faults that no change has caused, so a failure here blocks no pull request. See docs/testing.md.
+name: Scheduled
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  stress:
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 2g # the tests mount file systems
+    strategy:
+      fail-fast: false
+      matrix:
+        include: # the limits, in seconds for each test, keep a job within its timeout
+          - packages: ./cart/...
+            limit: 15
+          - packages: ./api/... ./cmd/... ./crdt/... ./gossip/... ./web/...
+            limit: 25
+          - packages: ./internal/...
+            limit: 25
+          - packages: ./test/...
+            limit: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make test-deps
+      - run: make stress PACKAGES='${{ matrix.packages }}' LIMIT=${{ matrix.limit }}
