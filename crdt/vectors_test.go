@@ -53,21 +53,9 @@ func TestVectorsFolder(t *testing.T) {
 
 var errNoVectors = errors.New("no vectors")
 
-// vectors returns the scripts by file name. It reads the directory CARTD_VECTORS, or a default location if that is
-// unset. It skips the test if the default does not exist.
+// vectors returns the scripts by file name. The README beside them describes their format.
 func vectors(t *testing.T) map[string][]script {
-	dir, given := os.LookupEnv("CARTD_VECTORS")
-	if !given {
-		if shared, ok := os.LookupEnv("SHARED_DIR"); ok {
-			dir = filepath.Join(shared, "vectors")
-		} else {
-			dir = filepath.FromSlash("../../shared/vectors")
-		}
-	}
-	if _, err := os.Stat(dir); !given && errors.Is(err, os.ErrNotExist) {
-		t.Skipf("no conformance vectors in %s: set CARTD_VECTORS to their folder", dir)
-	}
-	files, err := readVectors(dir)
+	files, err := readVectors(filepath.Join("testdata", "vectors"))
 	if err != nil {
 		t.Fatal(err)
 	}
