@@ -1,7 +1,6 @@
 package released
 
 import (
-	"cmp"
 	"fmt"
 	"go/types"
 	"maps"
@@ -12,16 +11,25 @@ import (
 
 // caller generates a program that compiles only as long as some packages keep all their exported names, with the same
 // types. It does not check the values of constants, or unkeyed struct literals.
+//
+// If the packages expose an internal type without an alias, the program imports it to check its members. Such a type must
+// therefore leave an alias behind if it moves.
 type caller struct {
-	mayGrow []string          // interfaces that may gain methods, so the program does not implement them
-	imports map[string]string // import names by path
-	aliases map[string]string // the exported names of internal types, which the program cannot import
-	uses    []string
+	mayGrow  []string                  // interfaces that may gain methods, so the program does not implement them
+	imports  map[string]string         // import names by path
+	aliases  map[string]string         // the names by which the program refers to internal types
+	internal map[string]*types.Package // by import name
+	uses     []string
 }
 
 // writeCaller returns the source of a program that uses every exported name of packages.
 func writeCaller(packages []*types.Package, mayGrow ...string) string {
-	c := caller{mayGrow: mayGrow, imports: make(map[string]string), aliases: make(map[string]string)}
+	c := caller{
+		mayGrow:  mayGrow,
+		imports:  make(map[string]string),
+		aliases:  make(map[string]string),
+		internal: make(map[string]*types.Package),
+	}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			o := p.Scope().Lookup(name)
@@ -54,7 +62,9 @@ func isInternalType(t types.Type) bool {
 
 func (c *caller) qualify(p *types.Package) string {
 	name := strings.NewReplacer("cartd/", "", "/", "_", ".", "_", "-", "_").Replace(p.Path())
-	if !isInternal(p.Path()) {
+	if isInternal(p.Path()) {
+		c.internal[name] = p
+	} else {
 		c.imports[p.Path()] = name
 	}
 	return name
@@ -64,7 +74,21 @@ var qualifiedName = regexp.MustCompile(`\w+\.\w+`)
 
 func (c *caller) typeString(t types.Type) string {
 	text := strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
-	return qualifiedName.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(c.aliases[name], name) })
+	return qualifiedName.ReplaceAllStringFunc(text, c.resolve)
+}
+
+// resolve returns the program's name for a qualified type name. It imports and checks an internal type without an alias.
+func (c *caller) resolve(name string) string {
+	if alias, ok := c.aliases[name]; ok {
+		return alias
+	}
+	importName, typeName, _ := strings.Cut(name, ".")
+	if p, ok := c.internal[importName]; ok {
+		c.imports[p.Path()] = importName
+		c.aliases[name] = name
+		c.object(name, p.Scope().Lookup(typeName))
+	}
+	return name
 }
 
 func (c *caller) use(format string, args ...any) {

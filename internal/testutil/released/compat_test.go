@@ -1,6 +1,7 @@
 package released
 
 import (
+	"fmt"
 	"go/ast"
 	"go/importer"
 	"go/parser"
@@ -8,12 +9,12 @@ import (
 	"go/types"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/filetest"
 )
 
 // mayGrow returns the interfaces that may have more methods than in a release.
@@ -53,11 +54,10 @@ func TestCompat(t *testing.T) {
 func checkExports(t *testing.T, release Release, packages []*types.Package, module string) {
 	source := writeCaller(packages, mayGrow(release)...)
 	source = strings.ReplaceAll(source, `"cartd/`, `"`+module+"/")
-	file := filepath.Join(t.TempDir(), "main.go")
-	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	output(t, ".", "go", "build", "-gcflags=-e", "-o", os.DevNull, file)
+	// The program must appear to be in the module, because it may import internal packages.
+	file := testutil.Path("cmd", "caller", "main.go")
+	overlay := fmt.Sprintf(`{"Replace": {%q: %q}}`, file, filetest.New(t, source))
+	output(t, ".", "go", "build", "-overlay", filetest.New(t, overlay), "-gcflags=-e", "-o", os.DevNull, file)
 	t.Logf("%d lines use %d packages", strings.Count(source, "\n"), len(packages))
 }
 
@@ -172,6 +172,31 @@ func TestCallerChecksAliasesOfInternalTypes(t *testing.T) {
 		}
 	}
 }
+
+func TestCallerChecksInternalTypesWithoutAlias(t *testing.T) {
+	moduleWith := func(fields string) importsByPath {
+		engine, err := typeCheckAs("shop/internal/engine", "package engine; type Hold struct{ Next *Hold; "+fields+" }", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shop, err := typeCheck(`package shop; import "shop/internal/engine"; var Holds []engine.Hold`, singleImporter{engine})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return importsByPath{engine.Path(): engine, shop.Path(): shop}
+	}
+	source := writeCaller([]*types.Package{moduleWith("Limit int")["shop"]})
+	for fields, breaks := range map[string]bool{"Limit, Sold int": false, "Limit int32": true, "": true} {
+		if _, err := typeCheck(source, moduleWith(fields)); (err != nil) != breaks {
+			t.Errorf("with the fields %q: unexpected type check result: %v", fields, err)
+		}
+	}
+}
+
+// importsByPath is a types.Importer for a fixed set of packages.
+type importsByPath map[string]*types.Package
+
+func (m importsByPath) Import(path string) (*types.Package, error) { return m[path], nil }
 
 // typeCheck checks a package whose import path does not matter.
 func typeCheck(source string, imports types.Importer) (*types.Package, error) {
