@@ -101,7 +101,7 @@ const (
 // writing.
 func TestUpgradeRolling(t *testing.T) {
 	t.Parallel()
-	first, second, third := released.First, released.Second, released.Third
+	first, second, third, fourth := released.First, released.Second, released.Third, released.Fourth
 	for _, test := range []struct {
 		name            string
 		from, to        func(testing.TB) string
@@ -116,6 +116,8 @@ func TestUpgradeRolling(t *testing.T) {
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
 		{name: "third release to current", from: third.Program, to: currentProgram, sameWire: third.MaxWire == replication.MaxWire, customers: throughout},
 		{name: "third release to future", from: third.Program, to: futureProgram, route: true, encoding: true},
+		{name: "fourth release to current", from: fourth.Program, to: currentProgram, sameWire: fourth.MaxWire == replication.MaxWire, customers: throughout},
+		{name: "fourth release to future", from: fourth.Program, to: futureProgram, route: true, encoding: true},
 		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {

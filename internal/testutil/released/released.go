@@ -25,9 +25,14 @@ var (
 	Second = Release{Version: "0.2.0", Commit: "93647b8", MaxWire: 3}
 	// Third adds quotes, totals, payment attempts and the change log.
 	Third = Release{Version: "0.3.0", Commit: "e1988ca", MaxWire: 4}
+	// Fourth adds holds, selections, quote ids, the search by email and the custom elements.
+	Fourth = Release{Version: "0.4.0", Commit: "b3fa6d2", MaxWire: 5}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third}
+	All = []Release{First, Second, Third, Fourth}
 )
+
+// Latest returns the newest release, which is the one before this build.
+func Latest() Release { return All[len(All)-1] }
 
 // Sources returns a directory with the release's sources. It fails the test if the Git history lacks the commit.
 func (r Release) Sources(tb testing.TB) string {
@@ -48,10 +53,21 @@ var building sync.Mutex
 // Program returns the path of the release's cartd binary.
 func (r Release) Program(tb testing.TB) string {
 	tb.Helper()
+	return r.build(tb, "cartd")
+}
+
+// Cartload returns the path of the release's cartload binary.
+func (r Release) Cartload(tb testing.TB) string {
+	tb.Helper()
+	return r.build(tb, "cartload")
+}
+
+func (r Release) build(tb testing.TB, program string) string {
+	tb.Helper()
 	building.Lock()
 	defer building.Unlock()
-	return r.cached(tb, "cartd", func(dir string) {
-		output(tb, r.Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/cartd")
+	return r.cached(tb, program, func(dir string) {
+		output(tb, r.Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/"+program)
 	})
 }
 
