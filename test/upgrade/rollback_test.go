@@ -41,7 +41,7 @@ func TestUpgradeRollback(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			previous := released.All[len(released.All)-1].Program(t)
+			previous := released.Latest().Program(t)
 			current := currentProgram(t)
 			s := &shop{t: t, Merchant: harness.NewMerchant(t), inbox: newInbox(t)}
 			d := test.deploy(t, s.Args(harness.ReceiveWebhooks(t, s.inbox.receive)...))
@@ -58,7 +58,6 @@ func TestUpgradeRollback(t *testing.T) {
 				}
 				t.Log(step.name)
 				s.nodes = d.run(step.program)
-				s.upgraded = step.program == current
 				s.inbox.resume()
 				for _, sequel := range sequels {
 					sequel()

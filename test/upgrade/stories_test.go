@@ -29,7 +29,12 @@ var stories = []story{
 	(*shop).firstAttemptSucceedsLate,
 	(*shop).checkoutStaysOpen,
 	(*shop).paymentStaysPending,
+	(*shop).holdsStayCounted,
+	(*shop).guestBuysSomeLines,
+	(*shop).quoteStaysOnScreen,
 	(*shop).guestChangesEmail,
+	(*shop).customersAreMerged,
+	(*shop).guestIsErasedByEmail,
 	(*shop).customerIsErased,
 	(*shop).customerIsErasedLater,
 	(*shop).guestDeletesAfterSale,
@@ -45,8 +50,6 @@ type shop struct {
 	inbox *inbox
 	nodes []*harness.Process
 	turn  int
-
-	upgraded bool // the nodes run this build
 }
 
 // node returns the nodes in turn, as a load balancer would.
@@ -133,6 +136,10 @@ func (s *shop) firstAttemptSucceedsLate() func() {
 		if c := s.checkout(p); c.State != api.CheckoutStateCompleted || c.Payment == nil || !hasPersonalData(c) {
 			s.t.Errorf("the checkout is %+v, want it completed, with a payment and its personal data", c)
 		}
+		others := s.checkout(p).OtherPayments
+		if len(others) != 1 || !pointsTo(others[0].Reference, reference(2)) {
+			s.t.Errorf("the other payments are %+v, want the second attempt with its reference", others)
+		}
 		s.awaitQuantities(p.cart, nil)
 	}
 }
@@ -173,7 +180,7 @@ func (s *shop) paymentStaysPending() func() {
 	}
 }
 
-// guestChangesEmail checks that this build finds the carts and checkouts that either release wrote last.
+// guestChangesEmail checks that each release finds the carts and checkouts that the other wrote last.
 func (s *shop) guestChangesEmail() func() {
 	c := s.node().Guest("EUR")
 	last := s.node().Insist("POST", c.Path()+"/line-items", mugs, s.BackEnd...)
@@ -188,11 +195,9 @@ func (s *shop) guestChangesEmail() func() {
 		if got := harness.Decode[api.CheckoutList](s.t, s.succeed("GET", "/v1/checkouts?email="+email, "", s.Office...)); len(got.Checkouts) != 1 {
 			s.t.Errorf("got %+v, want one checkout", got)
 		}
-		if s.upgraded {
-			harness.Await(s.t, "the cart is found by its email", func() bool {
-				return len(harness.Decode[api.CartList](s.t, s.succeed("GET", "/v1/carts?email="+email, "", s.Office...)).Carts) == 1
-			})
-		}
+		harness.Await(s.t, "the cart is found by its email", func() bool {
+			return len(harness.Decode[api.CartList](s.t, s.succeed("GET", "/v1/carts?email="+email, "", s.Office...)).Carts) == 1
+		})
 		change()
 	}
 }
@@ -290,6 +295,8 @@ func (s *shop) export(customer string) api.CustomerExport {
 	return harness.Decode[api.CustomerExport](s.t, s.node().Insist("GET", harness.CustomerPath(customer), "", s.Office...))
 }
 
+func pointsTo(field *string, want string) bool { return field != nil && *field == want }
+
 func contextOf(a harness.Response) []string {
 	return []string{"Cart-Context", a.Header.Get("Cart-Context")}
 }
@@ -329,10 +336,16 @@ func hasPersonalData(c api.Checkout) bool {
 // with which the back end reaches the cart.
 func (s *shop) open(c harness.HeldCart, backEnd []string) purchase {
 	s.t.Helper()
+	return s.openWith(c, backEnd, personalData, opening)
+}
+
+// openWith is like open, but takes the bodies of the cart's update and of the opening.
+func (s *shop) openWith(c harness.HeldCart, backEnd []string, details, body string) purchase {
+	s.t.Helper()
 	added := s.node().Insist("POST", c.Path()+"/line-items", mugs, backEnd...)
-	filled := s.node().Insist("PATCH", c.Path(), personalData, slices.Concat(contextOf(added), c.As)...)
+	filled := s.node().Insist("PATCH", c.Path(), details, slices.Concat(contextOf(added), c.As)...)
 	p := purchase{cart: c, opening: slices.Concat(contextOf(filled), backEnd)}
-	p.id = harness.Expect(s.t, http.StatusCreated, s.node(), "POST", c.Path()+"/checkout", opening, p.opening...).Cart.ID
+	p.id = harness.Expect(s.t, http.StatusCreated, s.node(), "POST", c.Path()+"/checkout", body, p.opening...).Cart.ID
 	return p
 }
 
@@ -388,15 +401,12 @@ func (s *shop) deleteCart(n *harness.Process, p purchase) {
 	harness.Expect(s.t, http.StatusNoContent, n, "DELETE", p.cart.Path(), "", p.cart.As...)
 }
 
-// deleteCartEarly deletes the cart of an order that the shop has not received yet. Upgraded nodes must defer the
+// deleteCartEarly deletes the cart of an order that the shop has not received yet. The nodes must defer the
 // checkout's erasure, which leaves it to the release that runs next.
 func (s *shop) deleteCartEarly(p purchase) {
 	s.t.Helper()
 	n := s.node()
 	s.deleteCart(n, p)
-	if !s.upgraded {
-		return
-	}
 	// A node sends its deletions to the ledger in order, so the erasure of a later one shows that it has sent p's.
 	later := s.open(n.Guest("EUR"), s.BackEnd)
 	s.deleteCart(n, later)

@@ -1,0 +1,57 @@
+//go:build release
+
+package upgrade
+
+import (
+	"crypto/rand"
+	"strings"
+	"sync"
+
+	"cartd/api"
+	"cartd/test/internal/harness"
+)
+
+// customersAreMerged checks that the next release's export and erasure of a customer cover an id that was merged into it.
+func (s *shop) customersAreMerged() func() {
+	former, formerCart := s.logIn()
+	p := s.open(formerCart, s.backEndFor(former))
+	s.payOnSecondAttempt(p)
+	s.node().Operate(formerCart, "add", "TEE", 1)
+	s.awaitQuantities(formerCart, harness.Quantities{"TEE": 1})
+	customer, own := s.logIn()
+	s.succeed("POST", harness.CustomerPath(customer)+"/merge", `{"from_customer_id":"`+former+`"}`, s.BackEnd...)
+
+	erase := sync.OnceFunc(func() {
+		s.awaitQuantities(own, harness.Quantities{"TEE": 1})
+		if got := s.export(customer).Checkouts; len(got) != 1 || got[0].ID != p.id {
+			s.t.Errorf("the export has the checkouts %+v, want the merged customer's %s", got, p.id)
+		}
+		s.succeed("DELETE", harness.CustomerPath(customer), "", s.Office...)
+	})
+	return func() {
+		erase()
+		s.awaitErased(p, api.CheckoutStateCompleted)
+	}
+}
+
+// guestIsErasedByEmail checks that the next release finds and erases a guest's cart and checkout.
+func (s *shop) guestIsErasedByEmail() func() {
+	email := rand.Text() + "@shop.example"
+	path := "/v1/guests?email=" + email
+	p := s.openWith(s.node().Guest("EUR"), s.BackEnd, strings.Replace(personalData, "ada@shop.example", email, 1), opening)
+	awaitExport := func(what string, want int) {
+		harness.Await(s.t, "the guest's export has "+what, func() bool {
+			export := harness.Decode[api.GuestExport](s.t, s.succeed("GET", path, "", s.Office...))
+			return len(export.Carts) == want && len(export.Checkouts) == want
+		})
+	}
+	erase := sync.OnceFunc(func() {
+		awaitExport("the cart and the checkout", 1)
+		s.succeed("DELETE", path, "", s.Office...)
+	})
+	return func() {
+		erase()
+		s.awaitErased(p, api.CheckoutStateOpen)
+		awaitExport("nothing", 0)
+	}
+}
