@@ -72,7 +72,7 @@ const (
 type Adjustment struct {
 	Type  AdjustmentType `json:"type"`
 	Label string         `json:"label"`
-	// Amount is negative for a discount.
+	// Amount is negative for a discount, unless it caps another.
 	Amount int64 `json:"amount"`
 	// Included marks an amount that the prices already contain, such as VAT. It is shown, but not added.
 	Included     bool   `json:"included,omitempty"`

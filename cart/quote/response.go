@@ -2,6 +2,7 @@ package quote
 
 import (
 	"fmt"
+	"math/big"
 	"slices"
 	"strconv"
 
@@ -45,6 +46,9 @@ func (r *Response) Check(v *rules.View) error {
 	if c.err != nil {
 		return c.err
 	}
+	if err := checkDiscounts(r.Adjustments); err != nil {
+		return err
+	}
 	if err := c.prices(r.Prices); err != nil {
 		return err
 	}
@@ -62,6 +66,29 @@ func (r *Response) Check(v *rules.View) error {
 		return invalid("/adjustments", "the adjustments make the total negative: %d", total)
 	}
 	return rules.CheckMetadata("/private_metadata", r.PrivateMetadata)
+}
+
+// checkDiscounts returns an error if the discounts together raise the total. One may be positive, to cap the others.
+func checkDiscounts(adjustments []Adjustment) error {
+	counts := func(a Adjustment) bool { return a.Type == Discount && !a.Included }
+	if sumOf(adjustments, counts).Sign() <= 0 {
+		return nil
+	}
+	i := slices.IndexFunc(adjustments, func(a Adjustment) bool { return counts(a) && a.Amount > 0 })
+	return invalid("/adjustments/"+strconv.Itoa(i)+"/amount",
+		"the field adjustments[%d].amount is %d, which would raise the total; a discount must have a negative amount, unless it caps another",
+		i, adjustments[i].Amount)
+}
+
+// sumOf adds the amounts of the adjustments that match. The sum can exceed 64 bits even if the total does not.
+func sumOf(adjustments []Adjustment, match func(Adjustment) bool) *big.Int {
+	var sum, amount big.Int
+	for _, a := range adjustments {
+		if match(a) {
+			sum.Add(&sum, amount.SetInt64(a.Amount))
+		}
+	}
+	return &sum
 }
 
 func invalid(pointer, format string, args ...any) error {
@@ -99,9 +126,6 @@ func (c *checker) adjustment(a Adjustment) {
 	}
 	c.report("label", rules.LabelViolation(a.Label, MaxLabel))
 	c.number("amount", a.Amount, -MaxAmount)
-	if a.Type == Discount && a.Amount > 0 && !a.Included {
-		c.report("amount", fmt.Sprintf("is %d, which would raise the total; a discount must have a negative amount", a.Amount))
-	}
 	c.subject(a.DiscountCode, a.Line)
 	if c.err == nil && a.Metadata != nil {
 		c.err = rules.CheckMetadata("/adjustments/"+strconv.Itoa(c.index)+"/metadata", *a.Metadata)

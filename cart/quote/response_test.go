@@ -24,7 +24,7 @@ func TestResponseCheck(t *testing.T) {
 		{adjust(Adjustment{Type: Discount, Amount: -1001}), ""}, // the quote gets a message
 		{adjust(Adjustment{Type: Discount, Amount: -9000}, Adjustment{Type: Tax, Amount: -1520}), ""},
 		{adjust(Adjustment{Type: Fee, Amount: -1001}, Adjustment{Type: Discount, Amount: -5, Included: true}), "/adjustments"},
-		{adjust(Adjustment{Type: Discount, Amount: -5}, Adjustment{Type: Discount, Amount: 1}), "/adjustments/1/amount"},
+		{adjust(Adjustment{Type: Discount, Amount: -5}, Adjustment{Type: Discount, Amount: 6}), "/adjustments/1/amount"},
 		{adjust(Adjustment{Type: Discount}, Adjustment{Type: Discount, Amount: 5, Included: true}), ""},
 		{adjust(Adjustment{Type: Fee, Amount: MaxAmount}), "/adjustments"},
 		{adjust(slices.Repeat([]Adjustment{{Type: Fee, Amount: MaxAmount}}, 2048)...), "/adjustments"}, // would wrap around to about 0
