@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"cartd/cart/internal/shipping"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
@@ -56,7 +57,7 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 	d.Adjustments, d.PrivateMetadata = result.Adjustments, rules.MergePairs(q.PrivateMetadata, private)
 	d.takePrices(&result)
 	d.Holds = hold.Merge(result.Holds, q.Holds)
-	d.dropUnofferedOption(result.ShippingOptions)
+	d.dropUnofferedOption(&result)
 	return nil
 }
 
@@ -79,13 +80,10 @@ func (s *Service) needsExpectation(q *OpenRequest, d *draft) bool {
 	return !q.Access.Trusted && q.QuoteID == "" && q.ExpectedTotal == nil && s.quotes.Asks(d.view.State())
 }
 
-// dropUnofferedOption removes the shipping option if the shop lists only others. The shop has then charged for one of
-// those, and only the adjustment says which.
-func (d *draft) dropUnofferedOption(offered []quote.ShippingOption) {
-	if d.ShippingOption == nil || len(offered) == 0 {
-		return
-	}
-	if !slices.ContainsFunc(offered, func(o quote.ShippingOption) bool { return o.ID == *d.ShippingOption }) {
+// dropUnofferedOption removes the shipping option if the quote reports it as unavailable. The shop has then charged for
+// another, and only the adjustment says which.
+func (d *draft) dropUnofferedOption(q *quote.Quote) {
+	if slices.ContainsFunc(q.Messages, func(m quote.Message) bool { return m.Detail == shipping.Replaced }) {
 		d.ShippingOption = nil
 	}
 }

@@ -2,7 +2,9 @@ package quote
 
 import (
 	"slices"
+	"strings"
 
+	"cartd/cart/internal/shipping"
 	"cartd/cart/rules"
 	"cartd/internal/selection"
 )
@@ -68,16 +70,26 @@ func assemble(v *rules.View, own []Message, r *Response) Quote {
 // shopper changes the address after choosing an option.
 func shippingMessages(v *rules.View, r *Response) []Message {
 	chosen, ok := v.ShippingOption()
-	offered := slices.ContainsFunc(r.ShippingOptions, func(o ShippingOption) bool { return o.ID == chosen })
-	if !ok || offered || len(r.ShippingOptions) == 0 {
+	if !ok || len(r.ShippingOptions) == 0 || r.offers(chosen) {
 		return nil
 	}
 	m := Message{Code: shippingOptionUnavailable, Severity: Error, Detail: "the chosen shipping option is not available; choose another"}
 	if slices.ContainsFunc(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping }) {
 		m.Severity = Warning
-		m.Detail = "the chosen shipping option is not available, so the shop uses another"
+		m.Detail = shipping.Replaced
 	}
 	return []Message{m}
+}
+
+// offers reports whether the chosen shipping option is a listed id, or such an id with a suffix, as in "locker:4711". A
+// suffix counts only if the shop charges the option's amount. A shop that knows no suffixes would otherwise ship for free.
+func (r *Response) offers(chosen string) bool {
+	charged := sumOf(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping })
+	return slices.ContainsFunc(r.ShippingOptions, func(o ShippingOption) bool {
+		suffix, found := strings.CutPrefix(chosen, o.ID+":")
+		chargedWithSuffix := found && suffix != "" && charged.IsInt64() && charged.Int64() == o.Amount
+		return chosen == o.ID || chargedWithSuffix
+	})
 }
 
 // excessiveDiscounts returns the errors for adjustments that make a total negative: one for each discount code that

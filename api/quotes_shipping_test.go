@@ -1,0 +1,56 @@
+package api
+
+import (
+	"testing"
+
+	"cartd/cart/quote"
+)
+
+func TestShippingOptionWithASuffix(t *testing.T) {
+	listed := []quote.ShippingOption{
+		{ID: "locker", Label: "Locker", Amount: 29},
+		{ID: "locker:xl", Label: "Large locker", Amount: 49},
+		{ID: "store", Label: "Store"},
+	}
+	for name, test := range map[string]struct {
+		chosen   string
+		charges  []int64
+		severity string // empty if the option is offered
+	}{
+		"charged":           {"locker:4711", []int64{29}, ""},
+		"charged in parts":  {"locker:4711", []int64{20, 9}, ""},
+		"free":              {"store:berlin", nil, ""},
+		"colon in the id":   {"locker:xl:4711", []int64{49}, ""},
+		"colon in the rest": {"locker:de:4711", []int64{29}, ""},
+		"listed":            {"locker", nil, ""},
+		"not charged":       {"locker:4711", nil, quote.Error},
+		"another amount":    {"locker:4711", []int64{49}, quote.Warning},
+		"empty suffix":      {"store:", nil, quote.Error},
+		"no colon":          {"storefront", nil, quote.Error},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := quote.Response{ShippingOptions: listed, Adjustments: []quote.Adjustment{{Type: quote.Fee, Label: "Fee", Amount: 29}}}
+			for _, amount := range test.charges {
+				r.Adjustments = append(r.Adjustments, quote.Adjustment{Type: quote.Shipping, Label: "Shipping", Amount: amount})
+			}
+			m, c := openPricedShop(t)
+			m.respondWith(r)
+			option := `"shipping_option":"` + test.chosen + `"`
+			m.do("PATCH", c.path, "{"+option+"}", c.credentials...).want(200)
+
+			message := `"code":"shipping_option_unavailable","severity":"` + test.severity + `"`
+			quoted := m.quoteOf(c)
+			opened := m.openWith(c, "", m.storefront...)
+			switch test.severity {
+			case quote.Error:
+				opened.want(409).wantContains(message)
+			case quote.Warning:
+				quoted.wantContains(message)
+				opened.want(201).wantOmits("shipping_option")
+			default:
+				quoted.wantContains(`"messages":[]`)
+				opened.want(201).wantContains(option)
+			}
+		})
+	}
+}
