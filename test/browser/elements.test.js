@@ -150,3 +150,29 @@ inBrowser('a script defines the elements, and a button checks its form and shows
   await expectText(page.getByRole('alert'), /sold out/);
   await expectCount(page, 0);
 });
+
+inBrowser('a shipping option with a suffix is checked if the quote accepts it', desktop, async (page) => {
+  const choose = (shipping_option) => page.evaluate(async ([node, shipping_option]) => {
+    const { cart } = await import(`${node}/cartd.js`);
+    await (await cart).update({ shipping_option });
+  }, [node, shipping_option]);
+  await page.route('**/quote', async (route) => {
+    const response = await route.fetch();
+    const json = await response.json();
+    if (json.shipping_option === 'express:4711') { // The example's back end knows no suffixes.
+      const { label, amount } = json.quote.shipping_options.find(({ id }) => id === 'express');
+      Object.assign(json.quote, { messages: [], adjustments: [{ type: 'shipping', label, amount }] });
+    }
+    await route.fulfill({ response, json });
+  });
+  await open(page, withInline);
+  await button(page, 'Add to cart').click();
+  await fillDetails(page, 'locker@shop.example');
+
+  await choose('express:nowhere');
+  await expectText(panel(page), /That shipping option is not available/);
+  assert.equal(await page.getByRole('radio', { checked: true }).count(), 0);
+  await choose('express:4711');
+  await page.getByRole('radio', { name: 'Express', checked: true }).waitFor();
+  await page.unrouteAll({ behavior: 'wait' });
+});

@@ -1,7 +1,7 @@
 // @ts-check
 // Tests the page of `cartd serve --dev` with a developer's own --catalog-url and --quote-url.
 import assert from 'node:assert/strict';
-import { checkAccessibility, inBrowser } from './harness.js';
+import { checkAccessibility, eventually, inBrowser } from './harness.js';
 import { expectText } from './shop.js';
 
 inBrowser('the page sells its own products and those of the catalog, at the total of the quote endpoint', {}, async (page) => {
@@ -42,4 +42,20 @@ inBrowser('the page shows the prices and the subtotal of a quote', {}, async (pa
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await expectText(page.getByRole('region', { name: 'Your cart' }), /Teapot €30\.00.*Subtotal €30\.00/);
   await page.unrouteAll({ behavior: 'wait' });
+});
+
+inBrowser('a shipping option with a suffix is selected if the shop charges for it', {}, async (page) => {
+  const cart = page.getByRole('region', { name: 'Your cart' });
+  const select = page.getByRole('combobox', { name: 'Shipping option' });
+  await page.goto('/');
+  await page.getByRole('button', { name: 'Add Teapot' }).click();
+  await expectText(cart, /Total €42\.90/);
+  const path = `/v1/carts/${new URL(page.url()).searchParams.get('cart')}`;
+
+  // The sample shop charges the standard rate for any option that it does not list.
+  await page.request.patch(path, { data: { shipping_option: 'express:4711' }, failOnStatusCode: true });
+  await expectText(cart, /shipping option is not available/);
+  assert.equal(await select.inputValue(), '');
+  await page.request.patch(path, { data: { shipping_option: 'standard:4711' }, failOnStatusCode: true });
+  await eventually(async () => assert.equal(await select.inputValue(), 'standard'));
 });

@@ -4,7 +4,7 @@ import { html } from '../vendor/html.js';
 import { sampleShop } from '../lib/api.js';
 import { inline, price } from '../lib/format.js';
 
-/** @import { PostalAddress } from '../vendor/cartd-client.js' */
+/** @import { PostalAddress, Quote } from '../vendor/cartd-client.js' */
 /** @import { Replica } from './replica.js' */
 
 /** @typedef {Event & { currentTarget: HTMLSelectElement }} Chosen */
@@ -16,6 +16,14 @@ const names = new Intl.DisplayNames('en', { type: 'region' });
 /** @type {[field: keyof NonNullable<PostalAddress>, label: string][]} */
 const addressFields = [['name', 'Name'], ['line1', 'Street'], ['postal_code', 'Postal code'], ['city', 'City'], ['region', 'State or region']];
 
+/** Returns the listed option that `chosen` stands for. As in a node, `locker:4711` is `locker` if that amount is charged. */
+function listedOption(/** @type {Quote} */ { shipping_options, adjustments }, chosen = '') {
+  if (shipping_options.some(({ id }) => id === chosen)) return chosen;
+  const charged = adjustments.filter(({ type }) => type === 'shipping').reduce((sum, { amount }) => sum + amount.amount, 0);
+  const hasSuffix = (/** @type {string} */ id) => chosen.startsWith(`${id}:`) && chosen !== `${id}:`;
+  return shipping_options.find(({ id, amount }) => hasSuffix(id) && amount.amount === charged)?.id;
+}
+
 /** Returns a submit handler that passes the form's values to `use`. */
 const submitted = (/** @type {(values: Record<string, string>, form: HTMLFormElement) => void} */ use) => (/** @type {SubmitEvent & { currentTarget: HTMLFormElement }} */ event) => {
   event.preventDefault();
@@ -25,11 +33,12 @@ const submitted = (/** @type {(values: Record<string, string>, form: HTMLFormEle
 /** @param {{ replica: Replica, fullAddress?: boolean }} props `fullAddress` adds a form, for shops that need more than the country */
 export function Choices({ replica, fullAddress }) {
   const { discount_codes: codes = [], shipping_address: address, shipping_option: chosen } = replica.cart.value ?? {};
-  const options = replica.lastQuote.value?.shipping_options ?? [];
+  const quote = replica.lastQuote.value;
+  const options = quote?.shipping_options ?? [];
   const country = address?.country ?? (sampleShop ? countries[0] : '');
   // If the chosen option is no longer offered, select none. The shopper can then pick any, which ends the quote's warning.
   const defaultOption = sampleShop && !chosen ? options[0]?.id : '';
-  const option = options.find(({ id }) => id === chosen)?.id ?? defaultOption;
+  const option = (quote && listedOption(quote, chosen)) ?? defaultOption;
   const apply = submitted(({ code }, form) => {
     replica.applyCode(code);
     form.reset();

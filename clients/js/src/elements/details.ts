@@ -6,6 +6,7 @@ import type { CartPatch, Quote } from '../types.js';
 import { countriesOf, type Country } from './countries.js';
 import { icon } from './icons.js';
 import type { Model } from './model.js';
+import { listedOption } from './shipping.js';
 
 /** The `autocomplete` attribute of each field. */
 const autocomplete = {
@@ -76,6 +77,7 @@ export class Details {
     this.#cartId = cart.id;
 
     const options = quote?.shipping_options ?? [];
+    const chosen = quote && listedOption(quote, cart.shipping_option);
     return html`
       <fieldset part="details" class="fields" ?hidden=${!this.#fields.length} @input=${this.#onInput} @change=${this.#onChange}>
         <legend>${language.label('details')}</legend>
@@ -83,7 +85,7 @@ export class Details {
       </fieldset>
       <fieldset part="shipping" ?hidden=${!options.length}>
         <legend>${language.label('shipping')}</legend>
-        ${repeat(options, ({ id }) => id, (option) => this.#optionView(option))}
+        ${repeat(options, ({ id }) => id, (option) => this.#optionView(option, option.id === chosen))}
       </fieldset>`;
   }
 
@@ -158,12 +160,12 @@ export class Details {
       ${icon('chevron')}`;
   }
 
-  #optionView({ id, label, amount }: Quote['shipping_options'][number]): TemplateResult {
-    const { cart, language } = this.#model;
+  #optionView({ id, label, amount }: Quote['shipping_options'][number], checked: boolean): TemplateResult {
+    const { language } = this.#model;
     const choose = () => this.#model.run((client) => client.update({ shipping_option: id }));
     return html`
       <label part="option" class="option">
-        <input type="radio" name="shipping_option" required .checked=${live(id === cart.shipping_option)} @change=${choose}>
+        <input type="radio" name="shipping_option" required .checked=${live(checked)} @change=${choose}>
         <span>${label}</span>
         <span class="price">${amount.amount ? language.money(amount) : language.label('free')}</span>
       </label>`;
