@@ -35,15 +35,24 @@ func (l *layout) typeColumns(m *Mapping) (columns []typeColumn) {
 		export := layout{system: s, folded: l.folded}
 		if found := export.find(kind); found != nil {
 			hasAnchor := slices.ContainsFunc(l.folded, func(heading string) bool { return among(heading, s.anchors) })
-			hasParents := export.find(parentRef) != nil || export.find(parentID) != nil
+			hasParents := s.grouping != byOrder && l.namesParents()
 			columns = append(columns, typeColumn{system: s, column: found[0], confirmed: hasAnchor || hasParents})
 		}
 	}
 	return columns
 }
 
+// namesParents reports whether a column has one of the usual headings for a variant's parent, which are WooCommerce's.
+func (l *layout) namesParents() bool {
+	export := layout{system: wooCommerce, folded: l.folded}
+	return export.find(parentRef) != nil || export.find(parentID) != nil
+}
+
 // ordinaryTypes are the relatedTypes that could also describe a product.
 var ordinaryTypes = []string{"variable", "external", "image", "video", "rule"}
+
+// codeTypes are the relatedTypes that exports write in lower case. With a capital, they could describe a product too.
+var codeTypes = []string{"configurable", "grouped"}
 
 // noteType records the evidence in the current row.
 func (r *reader) noteType() {
@@ -71,7 +80,9 @@ func (r *reader) noteType() {
 			continue // an image or a video that has its own title and price is a product
 		}
 		c.related = string(word)
-		mayBeCategory := complete && slices.ContainsFunc(ordinaryTypes, matches)
+		capitalizedCode := slices.ContainsFunc(codeTypes, matches) && !slices.Contains(codeTypes, c.related)
+		ordinary := capitalizedCode || slices.ContainsFunc(ordinaryTypes, matches)
+		mayBeCategory := complete && ordinary
 		c.confirmed = c.confirmed || !mayBeCategory
 	}
 }

@@ -4,11 +4,16 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/phrase"
 )
 
 // readSalesLimit returns the sales limit of the current row, or nil if it has none.
 func (r *reader) readSalesLimit() *int64 {
 	if r.cell(salesLimit) == "" {
+		return nil
+	}
+	if phrase.IsAllowance(r.cell(salesLimit)) {
+		r.tally(salesLimit, "this is not a limit on all sales together, so it is ignored; to limit each cart, use the column max_quantity")
 		return nil
 	}
 	if !r.Stock {

@@ -87,7 +87,7 @@ func (r *reader) noteOf(f field) xlsx.Note {
 
 // checkFormulas reports whether all cells that the current row needs have a value. It records a fault if one does not.
 func (r *reader) checkFormulas(role role, withdrawn bool) bool {
-	for _, c := range r.layout.prices {
+	for i, c := range r.layout.prices {
 		r.selectPrice(c)
 		for _, f := range r.layout.bound {
 			note := r.noteOf(f)
@@ -101,6 +101,10 @@ func (r *reader) checkFormulas(role role, withdrawn bool) bool {
 			case !r.needs(f, role):
 			case note.DoubtfulZero && r.zeroIsPlausible(f):
 				r.tally(f, doubtfulZero)
+			case f == image, f == variantImage:
+				if i == 0 { // once for each row
+					r.tally(f, "the formula has no saved result, so the image is left out; enter the image's URL instead")
+				}
 			default:
 				r.fault(f, "the formula has no saved result; "+recalculate)
 				return false
