@@ -41,6 +41,8 @@ type catalogResponse struct {
 	results []result // one for each requested item; nil if the whole response is unusable
 	ttl     time.Duration
 	warning *Error // the first fault that cost no item its result
+
+	ignoredLimit *Error // about the first foreign sales_limit; decodeLookup adds it to warning
 }
 
 // result is what a response says about one requested item.
@@ -109,6 +111,7 @@ func decodeLookup(body []byte, currency string, items []rules.Item) (catalogResp
 	if first == nil {
 		r.warning = cmp.Or(r.warning, stray)
 	}
+	r.warning = joinWarnings(r.ignoredLimit, r.warning)
 	return r, first
 }
 
@@ -190,7 +193,8 @@ func (r *catalogResponse) decodeListing(pointer string, raw json.RawMessage, cur
 		Min       int64   `json:"min_quantity"`
 		Max       *int64  `json:"max_quantity"`
 		Step      int64   `json:"quantity_step"`
-		Limit     *int64  `json:"sales_limit"`
+
+		Limit json.RawMessage `json:"sales_limit"`
 	}
 	if err := decodeAt(pointer, raw, &p); err != nil {
 		return rules.Listing{}, err
@@ -204,7 +208,11 @@ func (r *catalogResponse) decodeListing(pointer string, raw json.RawMessage, cur
 	if p.Max != nil {
 		p.Max = new(max(*p.Max, 0)) // shop systems count oversold stock as negative
 	}
-	quantities := rules.QuantityRule{Min: p.Min, Max: p.Max, Step: p.Step, SalesLimit: p.Limit}
+	limit, err := r.decodeSalesLimit(pointer+"/sales_limit", p.Limit)
+	if err != nil {
+		return rules.Listing{}, err
+	}
+	quantities := rules.QuantityRule{Min: p.Min, Max: p.Max, Step: p.Step, SalesLimit: limit}
 	l := rules.Listing{ForSale: true, UnitPrice: *p.UnitPrice, Quantities: quantities}
 	if err := l.Check(); err != nil {
 		return rules.Listing{}, invalidf("%s: %s", pointer, detailOf(err))
@@ -221,4 +229,16 @@ func (r *catalogResponse) decodeListing(pointer string, raw json.RawMessage, cur
 	setText(&l.Title, p.Title)
 	setText(&l.ImageURL, p.ImageURL)
 	return l, nil
+}
+
+// decodeSalesLimit returns nil if the value is absent or foreign.
+func (r *catalogResponse) decodeSalesLimit(pointer string, value json.RawMessage) (limit *int64, err *Error) {
+	switch {
+	case isNull(value):
+	case isForeignLimit(value):
+		r.ignoredLimit = cmp.Or(r.ignoredLimit, invalidf("%s is not a number of units, so the product is sold without a limit", pointer))
+	default:
+		err = decodeAt(pointer, value, &limit)
+	}
+	return limit, err
 }

@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -14,8 +13,7 @@ import (
 // decodeQuote decodes the quote endpoint's response for the cart v. Any fault makes the whole response invalid, because
 // leaving a part out would change the total. Holds are ignored unless p is [quote.Checkout].
 //
-// Earlier releases ignored prices and an adjustment's metadata, so a shop may use those names for data of its own. Such
-// data is still ignored, and reported to warn.
+// Foreign prices and holds, and an adjustment's invalid metadata, are ignored and reported to warn.
 func decodeQuote(body []byte, p quote.Purpose, v *rules.View, warn func(*Error)) (quote.Response, *Error) {
 	var top struct {
 		Adjustments     json.RawMessage `json:"adjustments"`
@@ -29,9 +27,19 @@ func decodeQuote(body []byte, p quote.Purpose, v *rules.View, warn func(*Error))
 	if err := decodeBody(body, &top); err != nil {
 		return quote.Response{}, err
 	}
-	if isForeignPrices(top.Prices) {
-		warn(invalidf("/prices must be an array of objects with line_item_id and unit_price"))
+	var ignoredPrices, ignoredHolds, ignoredMetadata *Error
+	defer func() {
+		if warning := joinWarnings(ignoredPrices, ignoredHolds, ignoredMetadata); warning != nil {
+			warn(warning)
+		}
+	}()
+	if isForeignList(top.Prices, priceField) {
+		ignoredPrices = invalidf("/prices must be an array of objects with line_item_id and unit_price")
 		top.Prices = nil
+	}
+	if isForeignList(top.Holds, holdField) {
+		ignoredHolds = invalidf("/holds must be an array of objects with key, quantity and limit")
+		top.Holds = nil
 	}
 	// An error object with status 200 must not pass for a quote without shipping and tax.
 	noLists := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.Holds == nil && top.Prices == nil
@@ -42,7 +50,7 @@ func decodeQuote(body []byte, p quote.Purpose, v *rules.View, warn func(*Error))
 	var r quote.Response
 	var errs [6]*Error
 	convertAdjustment := func(j adjustmentJSON, pointer, currency string) (quote.Adjustment, *Error) {
-		return j.convert(pointer, currency, warn)
+		return j.convert(pointer, currency, func(fault *Error) { ignoredMetadata = cmp.Or(ignoredMetadata, fault) })
 	}
 	r.Adjustments, errs[0] = decodeList("/adjustments", top.Adjustments, quote.MaxAdjustments, v.Currency, convertAdjustment)
 	r.ShippingOptions, errs[1] = decodeList("/shipping_options", top.ShippingOptions,
@@ -144,12 +152,6 @@ func (j priceJSON) convert(pointer, currency string) (linePrice, *Error) {
 	}
 	line, err := optionalLine(pointer, j.Line)
 	return linePrice{line, *j.UnitPrice}, cmp.Or(err, checkCurrency(pointer, j.Currency, currency))
-}
-
-// isForeignPrices reports whether the value of prices has content, but neither of the fields of a price.
-func isForeignPrices(value json.RawMessage) bool {
-	empty := isNull(value) || len(bytes.Trim(value, "[] \t\r\n")) == 0
-	return !empty && !bytes.Contains(value, []byte(`"line_item_id"`)) && !bytes.Contains(value, []byte(`"unit_price"`))
 }
 
 // decodePrices decodes the unit prices for the lines of v. It returns nil if there are none.

@@ -123,9 +123,9 @@ func TestDecodePrices(t *testing.T) {
 		`[{MUG,"unit_price":1.5}]`:                     "64-bit integer",
 		`[{MUG,"unit_price":1,"currency":"USD"}]`:      "/prices/0/currency",
 		`[{MUG}]`:                    "/prices/0/unit_price is missing",
-		`[{"unit_price":1}]`:         "/prices/0/line_item_id is missing",
 		`{"1":{MUG,"unit_price":1}}`: "must be an array",
 
+		`[{"unit_price":1},{MUG,"unit_price":1}]`:                    "/prices/0/line_item_id is missing",
 		`[{"line_item_id":"BAAAAAAAAAAAAAAAAAAAAA","unit_price":1}]`: "not in the cart",
 	} {
 		_, err := decodeQuote([]byte(`{"prices":`+ids.Replace(prices)+`}`), quote.Display, v, func(e *Error) { t.Error(e) })
