@@ -37,6 +37,7 @@ type knownItem struct {
 	freshness Freshness
 	asked     bool // the item is wanted, or was fetched with or without success
 	confirmed bool // the listing comes from this request's fetch
+	limitOnly bool // only the sales limit is needed; see limitLookups
 }
 
 func (p *pricing) newLookups() *lookups {
@@ -53,6 +54,10 @@ func (l *lookups) Covers(sku string) bool { return l.pricing.inScope(sku) }
 func (l *lookups) Listing(currency, key string) (rules.Listing, bool) {
 	l.currency = currency
 	item, recorded := l.items[key]
+	if item.limitOnly {
+		item.limitOnly = false
+		l.record(key, item)
+	}
 	if !recorded {
 		item.listing, item.freshness = l.pricing.live.Cached(currency, rules.ItemOf(key))
 		if l.forQuote && item.freshness == Stale {
@@ -127,14 +132,39 @@ func (l *lookups) fetch(ctx context.Context) {
 	ctx, span := trace.SpanFromContext(ctx).TracerProvider().Tracer("cartd/cart").Start(ctx, "await catalog")
 	defer span.End()
 	span.SetAttributes(attribute.Int("cartd.items", len(keys)))
+
+	var needed, limitOnly []string
+	for _, key := range keys {
+		if l.items[key].limitOnly {
+			limitOnly = append(limitOnly, key)
+		} else {
+			needed = append(needed, key)
+		}
+	}
+	awaitLimits := l.startLimits(ctx, limitOnly)
+	if !l.fetchTogether(ctx, needed) {
+		span.SetStatus(codes.Error, "the shop's catalog did not respond")
+	}
+	awaitLimits()
+}
+
+// fetchTogether asks the shop for the items in one call, and reports whether it has responded for all of them.
+func (l *lookups) fetchTogether(ctx context.Context, keys []string) bool {
+	if len(keys) == 0 {
+		return true
+	}
 	listings, err := l.pricing.live.Fetch(ctx, l.currency, itemsOf(keys))
 	if err != nil || len(listings) != len(keys) {
-		span.SetStatus(codes.Error, "the shop's catalog did not respond")
-		return
+		return false
 	}
 	for i, key := range keys {
-		l.items[key] = knownItem{listing: listings[i], freshness: Fresh, asked: true, confirmed: true}
+		l.recordFetched(key, listings[i])
 	}
+	return true
+}
+
+func (l *lookups) recordFetched(key string, listing rules.Listing) {
+	l.items[key] = knownItem{listing: listing, freshness: Fresh, asked: true, confirmed: true}
 }
 
 func itemsOf(keys []string) []rules.Item {

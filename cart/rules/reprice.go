@@ -54,7 +54,11 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 		if fixed && texts {
 			continue
 		}
-		p := c.product(currency, l.Key)
+		source := c
+		if fixed {
+			source = c.forLimits()
+		}
+		p := source.product(currency, l.Key)
 		if p.limited && !texts {
 			check.limitSales(l.Key, &p)
 		}
@@ -90,6 +94,20 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 		}
 	}
 	return check
+}
+
+// limitListings is an optional interface of [LiveListings].
+type limitListings interface {
+	// ForLimits returns the listings for lines that need only their sales limit, and may be in no catalog.
+	ForLimits() LiveListings
+}
+
+// forLimits returns the catalogs for a line with a fixed price.
+func (c Catalogs) forLimits() Catalogs {
+	if live, ok := c.Live.(limitListings); ok {
+		c.Live = live.ForLimits()
+	}
+	return c
 }
 
 // limitSales records the sales limit of the line with the given key.

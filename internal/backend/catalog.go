@@ -96,11 +96,7 @@ func (c *Catalog) Fetch(ctx context.Context, currency string, items []rules.Item
 	if err != nil {
 		return nil, err
 	}
-	defer func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		lane.waiters--
-	}()
+	defer c.leave(lane)
 	timeout := time.NewTimer(c.endpoint.opts.Timeout)
 	defer timeout.Stop()
 	listings := make([]rules.Listing, len(items))
@@ -120,16 +116,24 @@ func (c *Catalog) Fetch(ctx context.Context, currency string, items []rules.Item
 	return listings, nil
 }
 
+// leave removes the caller from a lane's waiters.
+func (c *Catalog) leave(lane *lane) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	lane.waiters--
+}
+
 // lookupMode says whether the caller of enqueue waits for the results.
 type lookupMode uint8
 
 const (
 	inBackground lookupMode = iota
 	asWaiter
+	forLimits // like asWaiter, in limitLane
 )
 
-// enqueue returns a lookup for each item, and queues those that are not pending yet. For asWaiter, it has counted the
-// caller among the returned lane's waiters, unless there is an error.
+// enqueue returns a lookup for each item, and queues those that are not pending yet. It has counted a caller that
+// waits among the returned lane's waiters, unless there is an error.
 func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.Item, mode lookupMode) ([]*lookup, *lane, error) {
 	keys, priority := make([]string, len(items)), knownLane
 	var key []byte
@@ -140,7 +144,10 @@ func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.It
 			priority = unknownLane
 		}
 	}
-	if cart.IsCheckout(ctx) {
+	switch {
+	case mode == forLimits:
+		priority = limitLane
+	case cart.IsCheckout(ctx):
 		priority += unknownCheckoutLane - unknownLane
 	}
 	lane := &c.lanes[priority]
@@ -151,9 +158,10 @@ func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.It
 		return nil, nil, err
 	}
 	lookups, queued := c.queueLocked(priority, batch{currency: currency, span: trace.SpanFromContext(ctx)}, items, keys)
-	tooManyWaiters := mode == asWaiter && lane.waiters >= lane.limit.waiters
+	waits := mode != inBackground
+	tooManyWaiters := waits && lane.waiters >= lane.limit.waiters
 	admitted := queued && !tooManyWaiters
-	if admitted && mode == asWaiter {
+	if admitted && waits {
 		lane.waiters++
 	}
 	c.mu.Unlock()
@@ -188,19 +196,29 @@ func (c *Catalog) queueLocked(priority int, b batch, items []rules.Item, keys []
 			l.lane, added = priority, append(added, l)
 		}
 		lookups[i], l.deadline = l, deadline
+		l.forLimit = l.forLimit || priority == limitLane
 	}
-	for chunk := range slices.Chunk(added, maxItems) {
+	perBatch := maxItems
+	if lane.limit.separate {
+		perBatch = 1
+	}
+	for chunk := range slices.Chunk(added, perBatch) {
 		next := b
 		for _, l := range chunk {
 			next.add(l)
 		}
-		lane.push(&next)
-		if lane.senders < lane.limit.requests {
-			lane.senders++
-			c.senders.Go(func() { c.drain(lane) })
-		}
+		c.pushLocked(lane, &next)
 	}
 	return lookups, true
+}
+
+// pushLocked queues a batch, and starts a sender if the lane allows another.
+func (c *Catalog) pushLocked(lane *lane, b *batch) {
+	lane.push(b)
+	if lane.senders < lane.limit.requests {
+		lane.senders++
+		c.senders.Go(func() { c.drain(lane) })
+	}
 }
 
 // drain sends a lane's lookups, one request at a time, until its queue is empty.
@@ -238,7 +256,7 @@ func (c *Catalog) send(b batch) {
 		return failure
 	}, attribute.Int("cartd.items", len(items)))
 	if response.results == nil {
-		c.finish(b.lookups, err)
+		c.finish(c.repeatLimits(b), err)
 		return
 	}
 	if response.warning != nil {

@@ -9,11 +9,12 @@ import (
 	"cartd/cart/rules"
 )
 
-// Lookups wait in one of four lanes, in ascending order of priority. Each lane has its own limits, so a flood in one
+// Lookups wait in one of five lanes, in ascending order of priority. Each lane has its own limits, so a flood in one
 // does not delay the others.
 const (
 	unknownLane         = iota // calls with an item that is not known to be for sale, which may be made up
 	knownLane                  // calls that refresh items that were for sale
+	limitLane                  // calls of [Catalog.StartLimits]
 	unknownCheckoutLane        // like unknownLane, for opening a checkout, which anonymous shoppers may do too
 	knownCheckoutLane          // like knownLane, for opening a checkout
 	lanes
@@ -22,6 +23,7 @@ const (
 var laneLimits = [lanes]laneLimit{
 	unknownLane:         {requests: 8, perSecond: 100, waiters: 1024},
 	knownLane:           {requests: 4, perSecond: 100, waiters: 512},
+	limitLane:           {requests: 8, perSecond: rate.Inf, waiters: 768, separate: true},
 	unknownCheckoutLane: {requests: 4, perSecond: 100, waiters: 256},
 	knownCheckoutLane:   {requests: 8, perSecond: rate.Inf, waiters: 512},
 }
@@ -30,6 +32,7 @@ type laneLimit struct {
 	requests  int        // in flight
 	perSecond rate.Limit // requests; beyond this rate, they carry more items instead
 	waiters   int        // callers that are blocked in Fetch
+	separate  bool       // items share a request only if more are queued than may be in flight
 }
 
 const (
@@ -51,6 +54,7 @@ type lookup struct {
 	lane     int       // the highest lane whose queue has the lookup
 	deadline time.Time // when its last caller gives up
 	taken    bool      // no longer waiting in any queue
+	forLimit bool      // a caller of StartLimits needs the item
 
 	done    chan struct{} // closed once the result is set
 	listing rules.Listing
@@ -63,11 +67,18 @@ type batch struct {
 	lookups  []*lookup
 	size     int        // estimated bytes
 	span     trace.Span // of the first caller
+	alone    bool       // never shares a request
 }
 
 func (b *batch) add(l *lookup) {
 	b.lookups = append(b.lookups, l)
 	b.size += lookupOverhead + 2*len(l.key) // the item has the same texts as the key
+}
+
+// canShare reports whether two batches may be sent in one request.
+func (b *batch) canShare(other *batch) bool {
+	fits := len(b.lookups)+len(other.lookups) <= maxItems && b.size+other.size <= maxSharedRequest
+	return fits && b.currency == other.currency && !b.alone && !other.alone
 }
 
 // lane is a queue of lookups. Catalog.mu guards it.
@@ -89,11 +100,12 @@ func (l *lane) push(b *batch) {
 // batch, so that a cart of up to maxItems lines needs one request. It returns the lookups to send, which may be none, and
 // those that all callers have given up on.
 func (l *lane) take(now time.Time) (send batch, abandoned []*lookup) {
+	separate := l.limit.separate && len(l.queue) <= l.limit.requests
 	kept := l.queue[:0]
 	for _, b := range l.queue {
 		if len(send.lookups) == 0 {
-			send.currency, send.span = b.currency, b.span
-		} else if b.currency != send.currency || len(send.lookups)+len(b.lookups) > maxItems || send.size+b.size > maxSharedRequest {
+			send.currency, send.span, send.alone = b.currency, b.span, b.alone
+		} else if separate || !send.canShare(b) {
 			kept = append(kept, b)
 			continue
 		}

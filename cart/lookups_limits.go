@@ -1,0 +1,61 @@
+package cart
+
+import (
+	"context"
+
+	"cartd/cart/rules"
+)
+
+// limitLookups is the live catalog for lines with a fixed price, which need only their sales limit. Such a line may be
+// in no catalog, and some shops fail a whole request for an unknown SKU. These items are therefore fetched separately.
+type limitLookups struct{ *lookups }
+
+// ForLimits implements an optional interface of [rules.LiveListings].
+func (l *lookups) ForLimits() rules.LiveListings { return limitLookups{l} }
+
+// Listing implements [rules.LiveListings].
+func (l limitLookups) Listing(currency, key string) (rules.Listing, bool) {
+	before, used := l.items[key]
+	listing, known := l.lookups.Listing(currency, key)
+	if item, recorded := l.items[key]; recorded {
+		item.limitOnly = !used || before.limitOnly
+		l.record(key, item)
+	}
+	return listing, known
+}
+
+// limitCatalog is an optional interface of [LiveCatalog].
+type limitCatalog interface {
+	// StartLimits begins to fetch items that fail independently. The caller must call wait once. Its result has a listing
+	// for each item, or nil if the lookup has failed.
+	StartLimits(ctx context.Context, currency string, items []rules.Item) (wait func() []*rules.Listing)
+}
+
+// startLimits begins to fetch items for their sales limits. The returned function waits for the results and records them.
+func (l *lookups) startLimits(ctx context.Context, keys []string) func() {
+	if len(keys) == 0 {
+		return func() {}
+	}
+	catalog, ok := l.pricing.live.(limitCatalog)
+	if !ok {
+		return func() { l.fetchIndependently(ctx, keys) }
+	}
+	wait := catalog.StartLimits(ctx, l.currency, itemsOf(keys))
+	return func() {
+		for i, listing := range wait() {
+			if listing != nil {
+				l.recordFetched(keys[i], *listing)
+			}
+		}
+	}
+}
+
+// fetchIndependently asks for the items together and, if that fails, for each alone.
+func (l *lookups) fetchIndependently(ctx context.Context, keys []string) {
+	if l.fetchTogether(ctx, keys) || len(keys) == 1 {
+		return
+	}
+	for i := 0; i < len(keys) && ctx.Err() == nil; i++ {
+		l.fetchTogether(ctx, keys[i:i+1])
+	}
+}
