@@ -2849,7 +2849,7 @@ components:
       enum: [discount, shipping, tax, fee]
 
     Adjustment:
-      description: A discount, shipping charge, tax or fee. A discount has a negative amount.
+      description: A discount, shipping charge, tax or fee. A discount has a negative amount, unless it caps another.
       type: object
       additionalProperties: false
       required: [type, label, amount]
@@ -2900,7 +2900,7 @@ components:
             - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
             - `price_missing`: the line has no price.
             - `pricing_unavailable`: the shop did not respond.
-            - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+            - `shipping_option_unavailable`: the cart's `shipping_option` is not offered. It is an error,
               unless the shop charged for another option instead.
             - `discount_exceeds_total`: the discounts are more than the cart costs.
             - `email_doubtful`: the domain of the cart's `email` cannot exist.
@@ -3382,7 +3382,9 @@ components:
         shipping_address: {$ref: '#/components/schemas/Address'}
         billing_address: {$ref: '#/components/schemas/Address'}
         shipping_option:
-          description: The `id` of one of the quote's `shipping_options`. Send `null` to delete it.
+          description: |
+            The `id` of one of the quote's `shipping_options`. It may be followed by `:` and more text, as in `locker:4711`,
+            if the shop's `shipping` adjustments then add up to that option's amount. Send `null` to delete it.
           type: string
           nullable: true
           maxLength: 128
@@ -3770,6 +3772,7 @@ components:
           description: |
             The most units of the SKU that may ever be sold, including past sales, in all currencies and with any options.
             Unlike `max_quantity`, it is exact. It gives a checkout a hold whose key is `sku:` followed by the SKU.
+            A value that is clearly no number, such as `2 per household`, is ignored with a warning.
           type: integer
           format: int64
           nullable: true
@@ -3791,7 +3794,8 @@ components:
     QuoteResponse:
       description: |
         The response of the shop's quote endpoint. Amounts are integers in minor units of the cart's currency. Unknown
-        fields are ignored.
+        fields are ignored. So are `prices` without any `line_item_id`, and `holds` without any `key` or `limit`, with a
+        warning.
       type: object
       properties:
         adjustments:
@@ -3833,7 +3837,7 @@ components:
       properties:
         type: {$ref: '#/components/schemas/AdjustmentType'}
         label: {type: string, example: Spring sale}
-        amount: {description: Negative for a discount., type: integer, format: int64}
+        amount: {description: Negative for a discount. One may be positive if the sum of the discounts that are not `included` is not., type: integer, format: int64}
         included: {description: Whether the prices already contain this amount., type: boolean}
         discount_code: {type: string}
         line_item_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}

@@ -128,7 +128,7 @@ type Address struct {
 // to that price, and a later price does not inherit it.
 type Adjustable = bool
 
-// Adjustment A discount, shipping charge, tax or fee. A discount has a negative amount.
+// Adjustment A discount, shipping charge, tax or fee. A discount has a negative amount, unless it caps another.
 type Adjustment struct {
 	// Amount An amount of money that can be negative, such as a discount.
 	Amount SignedMoney `json:"amount"`
@@ -279,7 +279,9 @@ type CartPatch struct {
 	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
-	// ShippingOption The `id` of one of the quote's `shipping_options`. Send `null` to delete it.
+	// ShippingOption The `id` of one of the quote's `shipping_options`. It may be followed by `:` and more text, as in `locker:4711`,
+	// if the shop's `shipping` adjustments then add up to that option's amount. Send `null` to delete it.
+	//
 	//
 	// Example: standard
 	ShippingOption *string `json:"shipping_option,omitempty"`
@@ -874,7 +876,7 @@ type Message struct {
 	// - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
-	// - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+	// - `shipping_option_unavailable`: the cart's `shipping_option` is not offered. It is an error,
 	//   unless the shop charged for another option instead.
 	// - `discount_exceeds_total`: the discounts are more than the cart costs.
 	// - `email_doubtful`: the domain of the cart's `email` cannot exist.

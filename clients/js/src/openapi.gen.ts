@@ -1256,7 +1256,7 @@ export interface components {
          * @enum {string}
          */
         AdjustmentType: "discount" | "shipping" | "tax" | "fee";
-        /** @description A discount, shipping charge, tax or fee. A discount has a negative amount. */
+        /** @description A discount, shipping charge, tax or fee. A discount has a negative amount, unless it caps another. */
         Adjustment: {
             type: components["schemas"]["AdjustmentType"];
             /**
@@ -1306,7 +1306,7 @@ export interface components {
              *     - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
              *     - `price_missing`: the line has no price.
              *     - `pricing_unavailable`: the shop did not respond.
-             *     - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+             *     - `shipping_option_unavailable`: the cart's `shipping_option` is not offered. It is an error,
              *       unless the shop charged for another option instead.
              *     - `discount_exceeds_total`: the discounts are more than the cart costs.
              *     - `email_doubtful`: the domain of the cart's `email` cannot exist.
@@ -1714,7 +1714,8 @@ export interface components {
             shipping_address?: components["schemas"]["Address"];
             billing_address?: components["schemas"]["Address"];
             /**
-             * @description The `id` of one of the quote's `shipping_options`. Send `null` to delete it.
+             * @description The `id` of one of the quote's `shipping_options`. It may be followed by `:` and more text, as in `locker:4711`,
+             *     if the shop's `shipping` adjustments then add up to that option's amount. Send `null` to delete it.
              * @example standard
              */
             shipping_option?: string | null;
@@ -2025,6 +2026,7 @@ export interface components {
              * Format: int64
              * @description The most units of the SKU that may ever be sold, including past sales, in all currencies and with any options.
              *     Unlike `max_quantity`, it is exact. It gives a checkout a hold whose key is `sku:` followed by the SKU.
+             *     A value that is clearly no number, such as `2 per household`, is ignored with a warning.
              */
             sales_limit?: number | null;
         };
@@ -2041,7 +2043,8 @@ export interface components {
         };
         /**
          * @description The response of the shop's quote endpoint. Amounts are integers in minor units of the cart's currency. Unknown
-         *     fields are ignored.
+         *     fields are ignored. So are `prices` without any `line_item_id`, and `holds` without any `key` or `limit`, with a
+         *     warning.
          */
         QuoteResponse: {
             adjustments?: components["schemas"]["ShopAdjustment"][];
@@ -2072,7 +2075,7 @@ export interface components {
             label: string;
             /**
              * Format: int64
-             * @description Negative for a discount.
+             * @description Negative for a discount. One may be positive if the sum of the discounts that are not `included` is not.
              */
             amount: number;
             /** @description Whether the prices already contain this amount. */
