@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"cartd/cart/internal/shipping"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
@@ -80,10 +79,11 @@ func (s *Service) needsExpectation(q *OpenRequest, d *draft) bool {
 	return !q.Access.Trusted && q.QuoteID == "" && q.ExpectedTotal == nil && s.quotes.Asks(d.view.State())
 }
 
-// dropUnofferedOption removes the shipping option if the quote reports it as unavailable. The shop has then charged for
+// dropUnofferedOption removes the shipping option if the shop offers only others. The shop has then charged for
 // another, and only the adjustment says which.
 func (d *draft) dropUnofferedOption(q *quote.Quote) {
-	if slices.ContainsFunc(q.Messages, func(m quote.Message) bool { return m.Detail == shipping.Replaced }) {
+	response := quote.Response{Adjustments: q.Adjustments, ShippingOptions: q.ShippingOptions}
+	if d.ShippingOption != nil && !response.Offers(*d.ShippingOption) {
 		d.ShippingOption = nil
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/cart/internal/shipping"
 	"cartd/cart/rules"
 	"cartd/internal/selection"
 )
@@ -70,20 +69,24 @@ func assemble(v *rules.View, own []Message, r *Response) Quote {
 // shopper changes the address after choosing an option.
 func shippingMessages(v *rules.View, r *Response) []Message {
 	chosen, ok := v.ShippingOption()
-	if !ok || len(r.ShippingOptions) == 0 || r.offers(chosen) {
+	if !ok || r.Offers(chosen) {
 		return nil
 	}
 	m := Message{Code: shippingOptionUnavailable, Severity: Error, Detail: "the chosen shipping option is not available; choose another"}
 	if slices.ContainsFunc(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping }) {
 		m.Severity = Warning
-		m.Detail = shipping.Replaced
+		m.Detail = "the chosen shipping option is not available, so the shop uses another"
 	}
 	return []Message{m}
 }
 
-// offers reports whether the chosen shipping option is a listed id, or such an id with a suffix, as in "locker:4711". A
-// suffix counts only if the shop charges the option's amount. A shop that knows no suffixes would otherwise ship for free.
-func (r *Response) offers(chosen string) bool {
+// Offers reports whether the shop accepts the chosen shipping option: it lists none, or lists that id, possibly without a
+// suffix as in "locker:4711". A suffix counts only if the shop charges the option's amount. A shop that knows no suffixes
+// would otherwise ship for free.
+func (r *Response) Offers(chosen string) bool {
+	if len(r.ShippingOptions) == 0 {
+		return true
+	}
 	charged := sumOf(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping })
 	return slices.ContainsFunc(r.ShippingOptions, func(o ShippingOption) bool {
 		suffix, found := strings.CutPrefix(chosen, o.ID+":")
