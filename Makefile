@@ -34,7 +34,7 @@ LOW_PRIORITY := -timeout 2h
 SLOWEST := ./test/sim ./test/e2e/...
 
 # The release tier, in the order that CI runs it.
-RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade released compat mutation endure-short inputs module-check package-check deploy-check peers-check example-check
+RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade previous released compat mutation endure-short inputs module-check package-check deploy-check peers-check example-check
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -220,6 +220,9 @@ chaos-short: ## run every chaos fault for 4 s, and destroy one region
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 6
 
+previous: ## run the latest release's clients and shops against this build, and compare the API, types, flags and metrics (npm, Chromium, PostgreSQL)
+	@$(RELEASE) ./test/previous
+
 released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
@@ -256,7 +259,7 @@ example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node
 deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy
 
-inputs: ## test with the requests and products files of real shops in SHARED_DIR
+inputs: ## test with the sample requests and products files in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/inputs
 
 module-check: ## release a copy of the sources, install cartd from there, and import its packages

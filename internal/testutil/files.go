@@ -39,5 +39,5 @@ func ReadFile(tb testing.TB, elem ...string) string {
 	return string(b)
 }
 
-// SharedDir returns the directory of optional fixtures that are too large for the repository. It may not exist.
+// SharedDir returns the directory of the checks and data that are not distributed with cartd. It may not exist.
 func SharedDir() string { return cmp.Or(os.Getenv("SHARED_DIR"), Path("..", "shared")) }
