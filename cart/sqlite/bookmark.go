@@ -39,7 +39,7 @@ func (s *Store) Bookmark(ctx context.Context, name string) (store.Bookmark, erro
 // SwapBookmark implements [store.Bookmarker]. It waits for a running snapshot round.
 func (s *Store) SwapBookmark(ctx context.Context, old store.Bookmark, value []byte) (next store.Bookmark, swapped bool, err error) {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
-	err = s.whileOpen(func() error {
+	err = s.whileOpen(ctx, func() error {
 		stored, err := s.Bookmark(ctx, old.Name)
 		if err != nil || !bytes.Equal(stored.Value, old.Value) || (stored.Value == nil) != (old.Value == nil) {
 			return err

@@ -109,10 +109,10 @@ func (s *Store) completeLabels(ctx context.Context, part labelPart, done chan<- 
 }
 
 func (s *Store) labelAll(ctx context.Context, part labelPart) error {
-	err := s.whileOpen(func() error { return s.indexLabelsLocked(ctx, part) })
+	err := s.whileOpen(ctx, func() error { return s.indexLabelsLocked(ctx, part) })
 	for n := labelsPerStep; err == nil && n == labelsPerStep; {
 		var worked time.Duration
-		err = s.whileOpen(func() (err error) {
+		err = s.whileOpen(ctx, func() (err error) {
 			begin := time.Now()
 			n, err = s.labelBatchLocked(ctx, part)
 			worked = time.Since(begin)

@@ -25,6 +25,7 @@ const (
 // deleted carts, even with an error. It keeps carts that get any change meanwhile, and carts written by a later
 // release. Expired deltas without a snapshot are deleted too, but not counted.
 func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
+	defer s.hurryWhenDone(ctx)()
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
 	if s.isClosed() {
@@ -236,7 +237,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 // PutPurgeTimers implements [store.PurgeTimerStore]. It waits for a running snapshot round.
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
-	return s.whileOpen(func() error {
+	return s.whileOpen(ctx, func() error {
 		return s.transactLocked("saving the purge timers", func() error {
 			_, err := s.writer.conn.ExecContext(ctx, createPurgeTimers)
 			if err == nil {

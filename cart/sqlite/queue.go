@@ -25,7 +25,7 @@ const (
 // the work that a crash interrupted resumes at once.
 func (s *Store) Queued(ctx context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
 	if s.replayed.Swap(false) {
-		_ = s.whileOpen(s.roundLocked) // the background goroutine repeats a failed round, and logs its error
+		_ = s.whileOpen(ctx, s.roundLocked) // the background goroutine repeats a failed round, and logs its error
 	}
 	entries, err := s.queryEntries(ctx, selectReviews, q, after, limit)
 	if err != nil {
@@ -35,12 +35,12 @@ func (s *Store) Queued(ctx context.Context, q store.Queue, after int64, limit in
 }
 
 // Enqueue implements [store.ReviewQueues]. It waits for a running snapshot round.
-func (s *Store) Enqueue(_ context.Context, q store.Queue, ids []rules.ID) error {
+func (s *Store) Enqueue(ctx context.Context, q store.Queue, ids []rules.ID) error {
 	reviews := make([]store.Review, len(ids))
 	for i, id := range ids {
 		reviews[i] = store.Review{Queue: q, ID: id}
 	}
-	return s.whileOpen(func() error {
+	return s.whileOpen(ctx, func() error {
 		enqueue := func() error { return s.writer.enqueueAll(reviews) }
 		return s.transactLocked("adding to a review queue", enqueue, func() { s.enqueued.Count(reviews) })
 	})
@@ -57,8 +57,8 @@ func (b *writer) enqueueAll(reviews []store.Review) error {
 }
 
 // Dequeue implements [store.ReviewQueues]. It waits for a running snapshot round.
-func (s *Store) Dequeue(_ context.Context, q store.Queue, entries []store.QueueEntry) error {
-	return s.whileOpen(func() error {
+func (s *Store) Dequeue(ctx context.Context, q store.Queue, entries []store.QueueEntry) error {
+	return s.whileOpen(ctx, func() error {
 		return s.transactLocked("removing from a review queue", func() error {
 			for _, e := range entries {
 				if _, err := s.writer.dequeue.Exec(q, e.Key); err != nil {

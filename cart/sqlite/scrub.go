@@ -16,10 +16,10 @@ var errLogInUse = errors.New("a reader, such as a backup, is using the write-ahe
 
 // Scrub removes erased and purged carts from the journal and the write-ahead log. Commits continue meanwhile. Stale copies in
 // the unused space of database pages may remain until [Vacuum].
-func (s *Store) Scrub(context.Context) error {
-	err := s.whileOpen(s.scrubJournalLocked)
+func (s *Store) Scrub(ctx context.Context) error {
+	err := s.whileOpen(ctx, func() error { return s.scrubJournalLocked(ctx) })
 	if err == nil {
-		err = s.whileOpen(s.scrubLogLocked)
+		err = s.whileOpen(ctx, s.scrubLogLocked)
 	}
 	if err != nil {
 		return fmt.Errorf("sqlite: scrub: %w", err)
@@ -29,8 +29,8 @@ func (s *Store) Scrub(context.Context) error {
 
 // Incomplete returns the carts whose changes the last snapshot round could not all write. Versions may omit them.
 func (s *Store) Incomplete() []rules.ID {
-	s.roundMu.Lock()
-	defer s.roundMu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return slices.Clone(s.unfinished)
 }
 
@@ -42,7 +42,8 @@ func (s *Store) betweenRounds(f func() error) error {
 }
 
 // whileOpen is like betweenRounds, but returns an error instead of calling f if the store is closed or has failed.
-func (s *Store) whileOpen(f func() error) error {
+func (s *Store) whileOpen(ctx context.Context, f func() error) error {
+	defer s.hurryWhenDone(ctx)()
 	return s.betweenRounds(func() error {
 		if s.isClosed() {
 			return ErrClosed
@@ -55,10 +56,13 @@ func (s *Store) whileOpen(f func() error) error {
 }
 
 // scrubJournalLocked removes all previously committed batches from the journal files. The caller must hold s.roundMu.
-func (s *Store) scrubJournalLocked() error {
+func (s *Store) scrubJournalLocked(ctx context.Context) error {
 	// After a round, snapshots cover the inactive file, but the active one may still contain older batches. So switch
 	// files, run another round, and only then trim.
 	for _, step := range []func() error{s.journal.switchFile, s.journal.trim} {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		if err := s.roundLocked(); err != nil {
 			return err
 		}
@@ -143,9 +147,9 @@ func measureVacuum(file string, vacuum func() error) (Vacuumed, error) {
 }
 
 func (s *Store) vacuum(ctx context.Context) error {
-	return s.whileOpen(func() error {
+	return s.whileOpen(ctx, func() error {
 		// After a crash the journal may hold erasures, which must reach their rows first.
-		if err := s.scrubJournalLocked(); err != nil {
+		if err := s.scrubJournalLocked(ctx); err != nil {
 			return err
 		}
 		if _, err := s.writer.conn.ExecContext(ctx, "VACUUM"); err != nil {

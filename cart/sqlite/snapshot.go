@@ -173,7 +173,9 @@ func (s *Store) roundLocked() error {
 		left = append(left, some...)
 		s.pause(pauseFactor * time.Since(worked))
 	}
+	s.mu.Lock()
 	s.unfinished = left
+	s.mu.Unlock()
 	if err := s.coverLocked(end, size, left); err != nil {
 		return err
 	}
@@ -183,18 +185,29 @@ func (s *Store) roundLocked() error {
 	return nil
 }
 
-// pause sleeps for d, to leave the CPU and the disk to other work. It returns early if the journal is over its limit or
-// the store is closing.
+// pause sleeps for d, to leave the CPU and the disk to other work. It returns early if the journal is over its limit, the
+// store is closing, or a canceled call is waiting.
 func (s *Store) pause(d time.Duration) {
 	s.mu.Lock()
 	full := s.unsaved.bytes >= s.opts.JournalBytes
 	s.mu.Unlock()
-	if full {
+	if full || s.hurried.Load() > 0 {
 		return
 	}
 	select {
 	case <-s.stop:
 	case <-time.After(d):
+	}
+}
+
+// hurryWhenDone ends all pauses from when ctx is done until release is called. A round cannot be abandoned, and its pauses
+// would otherwise delay the shutdown of a caller that runs it or waits for it.
+func (s *Store) hurryWhenDone(ctx context.Context) (release func()) {
+	stop := context.AfterFunc(ctx, func() { s.hurried.Add(1) })
+	return func() {
+		if !stop() {
+			s.hurried.Add(-1)
+		}
 	}
 }
 

@@ -65,7 +65,7 @@ type Store struct {
 
 	roundMu       sync.Mutex             // held during each snapshot round, checkpoint and purge; locked before commitMu
 	writer        *writer                // the connection for these operations
-	unfinished    []rules.ID             // carts with changes that the last round could not write
+	unfinished    []rules.ID             // carts with changes that the last round could not write; writing it also needs mu
 	covered       int64                  // last batch that a round covered, or -1 if there has been no round
 	previousRound map[rules.ID]cachedRow // rows that the previous round wrote
 	currentRound  map[rules.ID]cachedRow // rows that the current round has written
@@ -92,7 +92,9 @@ type Store struct {
 	failure    error
 	failed     chan struct{}
 
-	wake chan struct{} // signals the background goroutine that the journal is over its limit
+	wake    chan struct{} // signals the background goroutine that the journal is over its limit
+	hurried atomic.Int32  // calls whose context has ended; see hurryWhenDone
+
 	stop chan struct{}
 	done chan struct{}
 }
