@@ -74,7 +74,7 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 		s.fail(w, r, err)
 		return
 	}
-	w.Header()["Cart-Durability"] = durabilityHeader(reached)
+	w.Header()["Cart-Durability"] = durabilityHeader(r, reached)
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -92,7 +92,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	w.Header()["Cart-Durability"] = durabilityHeader(reached)
+	w.Header()["Cart-Durability"] = durabilityHeader(r, reached)
 	b := appendString([]byte(`{"token":`), token.String())
 	b = appendTime(append(b, `,"expires_at":`...), expires.UTC())
 	writeJSON(w, r, http.StatusCreated, append(b, '}'))

@@ -34,7 +34,7 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 		return
 	}
 	reportErasure(w, found)
-	w.Header()["Cart-Durability"] = durabilityHeader(reached)
+	w.Header()["Cart-Durability"] = durabilityHeader(r, reached)
 	w.WriteHeader(http.StatusNoContent)
 }
 

@@ -1969,14 +1969,16 @@ components:
           database.
         - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
           own file instead of a shared database, this adds a commit to the responding node's file.
+        - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+          A node's own file never counts.
         - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
           depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
           503 `not-durable`, and the write can still reach them later.
 
-        To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-        setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-        regions.
-      schema: {type: string, pattern: '^(default|database|(database; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
+        To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+        `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+        remaining regions.
+      schema: {type: string, pattern: '^(default|database|(database; ?)?zones=2|(database; ?)?(zones=2; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
       example: default
     Prefer:
       name: Prefer
@@ -2061,9 +2063,9 @@ components:
       description: |
         The durability that the write had reached when the server responded. `database` means that it was committed to
         the database, or to a standalone node's file. `peers=N` means that N nodes held it, including the responding
-        node. If you requested regions, their number follows, as in `peers=2; regions=2`.
+        node. If the request named zones or needed regions, they follow, as in `peers=2; zones=2; regions=2`.
       required: true
-      schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)(; regions=[1-9][0-9]*)?$'}
+      schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)(; zones=2)?(; regions=[1-9][0-9]*)?$'}
     PreferenceApplied:
       description: Present if the response includes only the changed lines. Absent if it includes the whole cart.
       schema: {type: string, enum: [return=minimal]}

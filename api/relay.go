@@ -74,7 +74,7 @@ func (s *Server) forward(kind responseKind) MiddlewareFunc {
 			default: // an owner may have applied the request, so reuse its idempotency key and the remaining time
 				ctx, cancel := context.WithDeadline(r.Context(), y.localDeadline())
 				defer cancel()
-				next.ServeHTTP(w, y.request(r.WithContext(ctx)))
+				next.ServeHTTP(w, y.localRequest(ctx))
 			}
 		})
 	}
@@ -121,6 +121,7 @@ type relay struct {
 	header       http.Header // request headers to send to owners
 	body         []byte
 	generatedKey bool // this node generated the Idempotency-Key
+	usesDefault  bool // this node added its own default as the Cart-Durability
 	tries        int
 	final        bool // no further owner may be tried
 	err          error
@@ -143,7 +144,8 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	if isRead(r) {
 		return y
 	}
-	if len(y.header["Cart-Durability"]) == 0 && s.durability != store.Default { // the owner may have a different default
+	y.usesDefault = len(y.header["Cart-Durability"]) == 0 && s.durability != store.Default
+	if y.usesDefault { // the owner may have a different default
 		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
 	if hasBody(r) {
@@ -192,6 +194,16 @@ func (y *relay) request(r *http.Request) *http.Request {
 	return r
 }
 
+// localRequest returns the request to handle on this node, after no owner has responded.
+func (y *relay) localRequest(ctx context.Context) *http.Request {
+	r := y.request(y.in.WithContext(ctx))
+	if y.usesDefault { // it must not look as if the client had named it
+		r.Header = r.Header.Clone()
+		r.Header.Del("Cart-Durability")
+	}
+	return r
+}
+
 // attemptTimeout returns how long one owner has to respond. This is normally a quarter of the request's timeout, which
 // leaves time to try three owners. It is three quarters if the request waits for a database, the ledger or other
 // regions, because a healthy owner can then be slow.
@@ -202,7 +214,7 @@ func (y *relay) attemptTimeout() time.Duration {
 	shop := y.server.shopWait(y.in)
 	timeout := (y.server.timeoutOf(y.in) - shop) / 4
 	durability := y.header.Get("Cart-Durability")
-	extraDurability := durability != "" && durability != "default"
+	extraDurability := durability != "" && durability != "default" && durability != twoZones
 	if extraDurability || usesLedger(y.in) || shop > 0 {
 		timeout *= 3
 	}
@@ -353,6 +365,9 @@ var relayBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 // copyHeader sends the status and headers of an owner's response to the client.
 func (y *relay) copyHeader(response *http.Response) {
 	removeHopByHop(response.Header)
+	if y.usesDefault {
+		hideZones(response.Header)
+	}
 	if y.generatedKey {
 		response.Header.Del("Idempotent-Replayed") // it refers to an earlier forwarding attempt, not to a client retry
 	}

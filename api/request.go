@@ -6,7 +6,6 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
 
 // request builds a cart.Request, without steps, from the cart ID, the caller and r's headers.
@@ -54,20 +53,6 @@ func singleHeader(r *http.Request, name string) (value string, ok bool, err erro
 		return values[0], true, nil
 	}
 	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " must not be repeated"}
-}
-
-// durabilityOf returns the durability that a write must reach: the value of Cart-Durability, or else the node's
-// default.
-func (s *Server) durabilityOf(r *http.Request) (store.Durability, error) {
-	value, ok, err := singleHeader(r, "Cart-Durability")
-	if !ok {
-		return s.service.EffectiveDurability(s.durability), err
-	}
-	want, err := store.ParseDurability(value)
-	if err != nil {
-		return want, &problem{kind: malformedRequest, detail: "invalid Cart-Durability header: " + err.Error()}
-	}
-	return want, nil
 }
 
 // isRead reports whether r is a GET or HEAD request.

@@ -93,26 +93,12 @@ func (out *rendering) Size() int {
 // copy. A response that contains a token must not be cached at all. Nor may a proxy compress it, which could reveal the
 // token (see compress.go), or an event stream, whose events it would hold back.
 var (
-	contentType        = []string{"application/json"}
-	durabilityDatabase = []string{"database"}
-	durabilityPeers    = [...][]string{1: {"peers=1"}, 2: {"peers=2"}, 3: {"peers=3"}, 4: {"peers=4"}}
-	cacheControl       = []string{"private, no-cache"}
-	noStore            = []string{"no-store, no-transform"}
-	varyEncoding       = []string{"Accept-Encoding"}
-	encodingGzip       = []string{"gzip"}
+	contentType  = []string{"application/json"}
+	cacheControl = []string{"private, no-cache"}
+	noStore      = []string{"no-store, no-transform"}
+	varyEncoding = []string{"Accept-Encoding"}
+	encodingGzip = []string{"gzip"}
 )
-
-// durabilityHeader returns the Cart-Durability header for the durability that a write reached. It returns nil for the
-// zero value, which means that nothing was written.
-func durabilityHeader(r store.Reached) []string {
-	switch {
-	case r.Regions == 0 && r.Database:
-		return durabilityDatabase
-	case r.Regions == 0 && r.Holders < len(durabilityPeers):
-		return durabilityPeers[r.Holders]
-	}
-	return []string{r.String()}
-}
 
 // setVersionHeaders sets the headers that identify the cart's version, and its cache policy. It assigns to the map
 // directly, so the names must be in canonical form.
@@ -128,7 +114,7 @@ func (out *rendering) setVersionHeaders(h http.Header) {
 func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached store.Reached) {
 	h := w.Header()
 	out.setVersionHeaders(h)
-	if held := durabilityHeader(reached); held != nil {
+	if held := durabilityHeader(r, reached); held != nil {
 		h["Cart-Durability"] = held
 	}
 	if status == http.StatusCreated {

@@ -47,6 +47,7 @@ var additions = []addition{
 	{wire: wire.Orders, asks: usesSelection},
 	{wire: wire.Orders, asks: usesSupportSearch},
 	{wire: wire.Orders, localOnly: true, asks: needsLenientAddress},
+	{wire: wire.Zones, localOnly: true, asks: namesZones},
 }
 
 // isNewRoute reports whether r's route was added in the release that introduced customers and checkouts.
@@ -90,6 +91,10 @@ func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	writesToRegions := s.durability.Regions() != 0 && !isRead(r)
 	if ok && v.Wire() < rules.WireCustomers && writesToRegions {
 		return false // the owner cannot honor this node's multi-region default, which also applies during an upgrade
+	}
+	writesToZones := s.durability.NeedsZones() && !isRead(r)
+	if ok && v.Wire() < wire.Zones && writesToZones {
+		return false
 	}
 	if ok && v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
 		return false // the owner would not ask the shop's catalog

@@ -47,7 +47,7 @@ func (s *Service) Lost(holder uint64) { s.table.Lost(holder) }
 // Calls must not overlap.
 func (s *Service) Keep(own, handover [slots.Count / 64]uint64) { s.table.Keep(own, handover) }
 
-// Seeded returns the owned slots that are fully indexed.
+// Seeded returns the slots that are fully indexed.
 func (s *Service) Seeded() [slots.Count / 64]uint64 { return s.table.Seeded() }
 
 // Indexed reports whether this node knows its slots, and follows the change log or has indexed them.

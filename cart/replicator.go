@@ -41,7 +41,7 @@ func (s *Service) EffectiveDurability(configured store.Durability) store.Durabil
 		return configured
 	}
 	remaining, forgotten := counter.RegionCounts()
-	return configured&store.Database | store.InRegions(min(need, max(remaining, need-forgotten)))
+	return configured.WithRegions(min(need, max(remaining, need-forgotten)))
 }
 
 // UsesLog reports whether this node finds missed changes through the store's change log. Otherwise a node of a cluster

@@ -12,7 +12,6 @@ import (
 	"cartd/cart/internal/commit"
 	"cartd/cart/internal/customer"
 	"cartd/cart/internal/failover"
-	"cartd/cart/internal/flush"
 	"cartd/cart/internal/lease"
 	"cartd/cart/internal/pull"
 	"cartd/cart/internal/purge"
@@ -200,64 +199,3 @@ func (s *Service) Moment() rules.Moment { return s.env.Clock.Moment() }
 
 // Scheduler returns the scheduler that the Service runs on.
 func (s *Service) Scheduler() Scheduler { return s.env.Scheduler }
-
-// ErrLeft is returned by [Service.Flush] if some changes remain unsaved but enough other nodes hold them.
-var ErrLeft = errors.New("cart: some writes are not saved; other nodes hold them and will save them")
-
-// Flush prepares the node to stop by saving all unsaved changes. It returns when that is done or ctx ends. If the store
-// has not committed for a while, or has failed, and enough other nodes hold everything, it returns [ErrLeft]. On a
-// standalone node, saving is left to [Service.Close].
-//
-// Flush also hands the changes saved within [Options.DatabaseLag] to other nodes, unless the database's standbys have
-// them.
-func (s *Service) Flush(ctx context.Context) error {
-	s.draining.Add(1)
-	defer s.draining.Add(-1)
-	if !s.env.Mode.Clustered() {
-		s.flushStandalone(ctx)
-		return nil
-	}
-	err := s.flushAll(ctx, s.table.MayLeave)
-	if s.failover == nil {
-		return err
-	}
-	s.failover.Relinquish(ctx, func() (saved bool) {
-		err = s.flushAll(ctx, neverLeave) // no other node has these changes
-		return err == nil
-	})
-	return err
-}
-
-// flushStandalone waits for the standbys to have the retained changes. Those that it cannot save again in time are left to Close.
-func (s *Service) flushStandalone(ctx context.Context) {
-	if s.failover == nil {
-		return
-	}
-	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, failover.ShortStandbyWait+failover.LongStandbyWait)
-	defer cancel()
-	s.failover.Relinquish(ctx, func() (saved bool) {
-		return !s.env.Store.Unreachable() && s.flushAll(ctx, neverLeave) == nil
-	})
-}
-
-func neverLeave(int64) bool { return false }
-
-// flushAll waits until all changes are saved. If the store makes no progress, it returns ErrLeft once mayLeave reports true.
-func (s *Service) flushAll(ctx context.Context, mayLeave func(since int64) bool) error {
-	began := s.env.Clock.Elapsed()
-	for {
-		s.table.FlushNow()
-		if s.table.Drained() {
-			return nil
-		}
-		over, stop := s.env.Scheduler.After(flush.Tick)
-		s.env.Scheduler.Wait(over, ctx.Done(), nil)
-		stop()
-		if err := ctx.Err(); err != nil {
-			return errors.Join(err, s.Err())
-		}
-		if mayLeave(began) {
-			return ErrLeft
-		}
-	}
-}

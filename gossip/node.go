@@ -78,6 +78,7 @@ func New(o Options) (*Node, error) {
 		Wake:     func(peer uint64) { n.links.poke(peer) },
 		Logger:   o.Logger,
 
+		LocalStore:     o.LocalStore,
 		ExpectsRegions: len(o.JoinWAN) > 0,
 	})
 	n.links = newLinks(id, n.core, n.find, n.rejections, o.Logger)

@@ -38,6 +38,8 @@ type Options struct {
 	Network  Network              // default Internet
 	Logger   *slog.Logger
 
+	LocalStore bool // see [replication.CoreOptions]
+
 	tune func(*memberlist.Config)
 
 	wanPool bool // these options configure the WAN pool

@@ -7,7 +7,7 @@ import (
 )
 
 // Durability is the level that a write must reach before it is acknowledged. It has a local part and a number of
-// regions, which combine with |, as in Database|InRegions(2).
+// regions, which combine with |, as in Database|InRegions(2). Apply [Durability.InTwoZones] last.
 type Durability int
 
 // The durability levels, apart from [InRegions].
@@ -25,50 +25,96 @@ const maxNamedRegions = 64
 func InRegions(n int) Durability { return Durability(n << 1) }
 
 // Regions returns how many regions d requires: 0 if it does not specify any, and -1 for all.
-func (d Durability) Regions() int { return int(d >> 1) }
+func (d Durability) Regions() int { return int(d.withoutZones() >> 1) }
 
 // NeedsDatabase reports whether d requires a commit in this region.
 func (d Durability) NeedsDatabase() bool { return d&Database != 0 }
 
-var errDurability = fmt.Errorf(`durability must be default, database, regions=N (1 to %d, or all), or "database; regions=N"`,
+// zonesBit differs from the sign bit if a level needs two zones. Setting a bit would not do, because [AllRegions] has them all.
+const zonesBit Durability = 1 << 30
+
+// InTwoZones returns d with the additional requirement that nodes in two zones, or a shared database, hold a write and all
+// changes that it depends on.
+func (d Durability) InTwoZones() Durability { return d.withoutZones() ^ zonesBit }
+
+// NeedsZones reports whether d has the requirement of [Durability.InTwoZones].
+func (d Durability) NeedsZones() bool { return d != d.withoutZones() }
+
+func (d Durability) withoutZones() Durability {
+	if d < 0 {
+		return d | zonesBit
+	}
+	return d &^ zonesBit
+}
+
+// WithRegions returns d with another number of regions, as [Durability.Regions] returns it.
+func (d Durability) WithRegions(n int) Durability {
+	result := d&Database | InRegions(n)
+	if d.NeedsZones() {
+		return result.InTwoZones()
+	}
+	return result
+}
+
+var errDurability = fmt.Errorf(`durability must be default, or any parts of "database; zones=2; regions=N" in that order, with N from 1 to %d or all`,
 	maxNamedRegions)
 
-// ParseDurability parses the format of [Durability.String].
+// ParseDurability parses the format of [Durability.String]. The space after a semicolon is optional.
 func ParseDurability(s string) (Durability, error) {
-	switch s {
-	case "default":
+	if s == "default" {
 		return Default, nil
-	case "database":
-		return Database, nil
 	}
-	local := Default
-	if rest, found := strings.CutPrefix(s, "database;"); found {
-		local, s = Database, strings.TrimPrefix(rest, " ")
+	d := Default
+	if rest, found := cutPart(s, "database"); found {
+		d, s = Database, rest
+	}
+	if rest, found := cutPart(s, "zones=2"); found {
+		d, s = d.InTwoZones(), rest
+	}
+	if s == "" && d != Default {
+		return d, nil
 	}
 	if s == "regions=all" {
-		return local | AllRegions, nil
+		return d.WithRegions(AllRegions.Regions()), nil
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(s, "regions="))
 	inRange := n >= 1 && n <= maxNamedRegions
 	if err != nil || !inRange || s != InRegions(n).String() {
 		return Default, errDurability
 	}
-	return local | InRegions(n), nil
+	return d.WithRegions(n), nil
+}
+
+// cutPart reports whether the list s starts with part, and returns the other parts. A trailing semicolon is not accepted.
+func cutPart(s, part string) (rest string, found bool) {
+	if s == part {
+		return "", true
+	}
+	first, rest, _ := strings.Cut(s, ";")
+	rest = strings.TrimPrefix(rest, " ")
+	return rest, first == part && rest != ""
 }
 
 // String returns d in the format of a request's Cart-Durability header.
 func (d Durability) String() string {
-	switch {
-	case d == Default:
+	if d == Default {
 		return "default"
-	case d == Database:
-		return "database"
-	case d.NeedsDatabase():
-		return "database; " + (d &^ Database).String()
-	case d == AllRegions:
-		return "regions=all"
 	}
-	return "regions=" + strconv.Itoa(d.Regions())
+	parts := make([]string, 0, 3)
+	if d.NeedsDatabase() {
+		parts = append(parts, "database")
+	}
+	if d.NeedsZones() {
+		parts = append(parts, "zones=2")
+	}
+	switch n := d.Regions(); n {
+	case 0:
+	case AllRegions.Regions():
+		parts = append(parts, "regions=all")
+	default:
+		parts = append(parts, "regions="+strconv.Itoa(n))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // Reached is the durability that a write has reached.

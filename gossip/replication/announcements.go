@@ -77,6 +77,28 @@ func (c *Core) Announcements(topic string) (others []Announcement, complete bool
 	return slices.DeleteFunc(others, func(a Announcement) bool { return a.Topic != topic }), complete
 }
 
+// EachAnnouncement calls yield with the last value under topic of each peer in this region, and with whether that peer is
+// linked. Unlike [Core.Announcements], it includes all peers that left within the last minute. yield must not call the Core.
+func (c *Core) EachAnnouncement(topic string, yield func(peer Member, linked bool, value string)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.peers {
+		for _, a := range p.bulletin.entries {
+			if a.Topic == topic {
+				yield(p.info, p.up, a.Value)
+			}
+		}
+	}
+}
+
+// Announced reports whether all linked peers have received this process's announcements. It may stay false under load.
+func (c *Core) Announced() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hasBacklog := func(p *peer) bool { return p.up && p.out.sent+p.out.waiting() > 0 }
+	return c.o.Now().Before(c.advertiseAt) && !slices.ContainsFunc(c.peers, hasBacklog)
+}
+
 // heardAllPeersLocked reports whether every running peer in this region has sent its bulletin.
 func (c *Core) heardAllPeersLocked() bool {
 	return !slices.ContainsFunc(c.peers, func(p *peer) bool {

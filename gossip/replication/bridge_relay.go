@@ -281,7 +281,7 @@ type envelope struct {
 // relayable reports whether items of kind k may be sent to a remote region in an envelope.
 func (k kind) relayable() bool {
 	switch k {
-	case kindWatermark, kindPart, kindAdvert, kindEnvelope, kindCongestion:
+	case kindWatermark, kindPart, kindAdvert, kindEnvelope, kindCongestion, kindLoad:
 		return false
 	}
 	return true

@@ -25,6 +25,7 @@ type CoreOptions struct {
 	MaxOutbox int      // limit on the bytes queued or in flight to one peer, which repair may exceed; 0 means 64 MiB
 	Logger    *slog.Logger
 
+	LocalStore     bool // each node has a store of its own, and Carts.Seeded covers the slots in handover too
 	ExpectsRegions bool // remote regions are configured, so assume that some exist before any is known
 
 	Now  func() time.Time // monotonic clock
@@ -76,6 +77,8 @@ type Core struct {
 	allLog        bool // this node itself knows of no node without a change log
 	logUnreadable bool // see SetLogReadable
 
+	zoneLosses map[string]time.Time // when the last link to each other zone went down
+
 	announced map[string]string // this process's announcements, by topic
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
 
@@ -103,12 +106,13 @@ func NewCore(o CoreOptions) *Core {
 		o.Wall = o.Now
 	}
 	c := &Core{
-		o:         o,
-		began:     o.Now(),
-		usesLog:   o.Log != nil,
-		allLog:    o.Log != nil,
-		pulls:     make(map[[16]byte]pull),
-		announced: make(map[string]string),
+		o:          o,
+		began:      o.Now(),
+		usesLog:    o.Log != nil,
+		allLog:     o.Log != nil,
+		pulls:      make(map[[16]byte]pull),
+		zoneLosses: make(map[string]time.Time),
+		announced:  make(map[string]string),
 	}
 	c.agreedClock = clockReading{clock: o.Wall().Round(0), at: c.began}
 	c.reportedClock = c.agreedClock

@@ -21,7 +21,7 @@
 // Outboxes are bounded and drop their backlog when they overflow. This is safe because repair recovers anything that is
 // lost.
 //
-// # Placement (placement.go, handover.go, forward.go)
+// # Placement (placement.go, handover.go, drain.go, zones.go, forward.go)
 //
 // Each cart belongs to one of [Slots] slots. Rendezvous hashing assigns each slot to a few owners, in distinct zones if
 // possible. Owners are sites, which are gossip addresses and outlive processes. A site loses its slots when its process

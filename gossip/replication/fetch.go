@@ -42,6 +42,20 @@ func (a finishedFetches) notify() {
 // that region and waits up to 400 ms. An unreachable region is skipped. That makes the result incomplete only if the
 // slot has not yet been filled from that region.
 func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte, complete bool)) {
+	c.startFetch(id, kindFetch, lacking, callback)
+}
+
+// FetchStored is like [Core.Fetch], for a node that cannot read the shared database. The cart's owners read it instead.
+func (c *Core) FetchStored(id [16]byte, callback func(payloads [][]byte, complete bool)) {
+	const lacking = false
+	c.startFetch(id, kindLoad, lacking, callback)
+}
+
+// wireLoad is the first wire version that has kindLoad.
+const wireLoad = 6
+
+// startFetch implements Fetch. The cart's owners get a request of the kind forOwners, if they support it.
+func (c *Core) startFetch(id [16]byte, forOwners kind, lacking bool, callback func(payloads [][]byte, complete bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
@@ -50,6 +64,10 @@ func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte,
 	encoded := it.encode()
 	for _, p := range c.peers {
 		switch {
+		case p.up && p.owns.has(f.slot) && p.wire >= wireLoad:
+			f.waiting = append(f.waiting, p.start)
+			request := item{kind: forOwners, id: id, n: f.request}
+			c.offerLocked(p, entry{encoded: request.encode()}, time.Time{})
 		case p.up:
 			f.waiting = append(f.waiting, p.start)
 			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
@@ -121,6 +139,17 @@ func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 		}
 	}
 	c.sendFetchResponse(p, id, request, payload, known)
+}
+
+// serveLoad is like serveFetch, but reads a cart that is not in memory from the shared database.
+func (c *Core) serveLoad(p *peer, id [16]byte, request uint64) {
+	c.serveFetchFromDisk(p, id, request, func(ctx context.Context) ([]byte, bool) {
+		payload, err := c.o.Carts.Durable(ctx, id)
+		if err != nil || payload == nil {
+			return c.o.Carts.Recall(id)
+		}
+		return payload, true
+	})
 }
 
 // serveFetchFromDisk starts a job that responds to a fetch with the result of load. If p already has maxReloads such

@@ -58,11 +58,17 @@ func (c *Core) forwardTargets(slot int) (owners []Member, own bool) {
 		return nil, true
 	}
 	suitable := func(p *peer) bool { return p.servesRequests() && !clocks.peerSkewed(p) }
+	var withoutDatabase []Member // they could not tell that a cart does not exist yet
 	for _, i := range at.of(slot) {
-		if p := at.sites[i].peer; p != nil && suitable(p) {
+		switch p := at.sites[i].peer; {
+		case p == nil || !suitable(p):
+		case p.bulletin.has(unreadableTopic):
+			withoutDatabase = append(withoutDatabase, p.info)
+		default:
 			owners = append(owners, p.info)
 		}
 	}
+	owners = append(owners, withoutDatabase...)
 	if clocks.selfSkewed() {
 		for _, s := range c.sparesLocked(slot) {
 			if suitable(s.peer) {

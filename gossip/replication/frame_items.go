@@ -38,6 +38,8 @@ const (
 	kindQuery       // only in envelopes; n: request number; body: the request; see region_query.go
 	kindAnswer      // response to a query; n: request number; body: the response, if m is 1
 
+	kindLoad // like kindFetch, from a peer that cannot read the shared database; from wire version 6 on
+
 	kinds // one more than the highest kind
 )
 
@@ -84,6 +86,8 @@ var fieldsOf = [kinds]fields{
 	kindUnsavedRoot: hasN | hasM | hasBody,
 	kindQuery:       hasN | hasBody,
 	kindAnswer:      hasN | hasM | hasBody,
+
+	kindLoad: hasID | hasN,
 }
 
 // item is one message in a frame. It is encoded as its kind, followed by the fields that fieldsOf lists for that kind.

@@ -76,6 +76,7 @@ func oneOfEach() []item {
 		{kind: kindUnsavedRoot, n: 1, m: 2, body: encodeSlots(&someSlots, &slotSet{1: 1}, &slotSet{})},
 		{kind: kindQuery, n: 1, body: []byte("request")},
 		{kind: kindAnswer, n: 1, m: 1, body: []byte("response")},
+		{kind: kindLoad, id: [16]byte{1}, n: 1},
 	}
 }
 

@@ -103,6 +103,8 @@ func (c *Core) toHandOverLocked(p *peer) slotSet {
 		return slotSet{}
 	}
 	left := c.handover.slots.and(&p.owns)
+	leftToPeers := c.leftToPeersLocked(p)
+	left = left.without(&leftToPeers)
 	return left.without(&p.handedOver)
 }
 
@@ -157,6 +159,9 @@ func (c *Core) safeWithOwnersLocked(slot int) bool {
 
 // allSafeLocked reports whether every slot in handover is safe with its owners.
 func (c *Core) allSafeLocked() bool {
+	if c.o.LocalStore {
+		return c.handedToQuorumLocked()
+	}
 	for slot := range c.handover.slots.all() {
 		if !c.safeWithOwnersLocked(slot) {
 			return false
@@ -198,6 +203,9 @@ func (c *Core) SetDraining(draining bool) {
 		return
 	}
 	c.draining = draining
+	for _, p := range c.peers {
+		p.ownedBeforeDrain = p.owns
+	}
 	c.updatePlacementLocked()
 	now := c.o.Now()
 	for _, p := range c.peers {

@@ -39,6 +39,8 @@ type peer struct {
 	shared     slotSet // slots that both it and this node own or, for a remote process, lead
 	handedOver slotSet // slots in handover whose data it has received from this node
 
+	ownedBeforeDrain slotSet // owns, when this node began to drain
+
 	heard        time.Time // when the last frame arrived
 	progressAt   time.Time // remote bridge only: when it last acknowledged a new frame or sent part of one
 	exchanged    time.Time // when a frame with items was last sent or received
@@ -247,6 +249,7 @@ func (c *Core) linkDownLocked(p *peer, reason error) finishedFetches {
 	if p.remoteBridge {
 		return nil
 	}
+	c.noteZoneLossLocked(p)
 	c.abandonSessionsLocked(p)
 	c.updatePlacementLocked()
 	c.reportLostLocked(p)
@@ -343,7 +346,7 @@ const (
 // frame type or context format. See [Core.Wire], and docs/upgrading.md#mixed-releases for what each version added.
 const (
 	MinWire = 1
-	MaxWire = 5
+	MaxWire = 6
 )
 
 // MaxPlace is the maximum length of a region or zone name, in bytes.

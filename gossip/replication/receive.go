@@ -245,6 +245,8 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 			c.o.Carts.Mark(p.start, it.id, it.body)
 		case kindFetch:
 			c.serveFetch(p, it.id, it.n)
+		case kindLoad:
+			c.serveLoad(p, it.id, it.n)
 		default:
 			it.body = bytes.Clone(it.body)
 			todo = append(todo, it)

@@ -86,6 +86,9 @@ func (c *Core) chooseSlots(p *peer, s *session, seeded *slotSet) (about slotSet,
 	unsent := s.unindexed.without(&p.unsavedSent)
 	s.pushOnly = s.handingOver.or(&uncovered)
 	s.pushOnly = s.pushOnly.or(&unsent)
+	if c.o.LocalStore { // in other slots, the session misses the stored carts
+		s.handingOver = s.handingOver.and(seeded)
+	}
 	s.shared = s.shared.without(&s.pushOnly)
 	s.partial = s.shared != p.shared
 	about = s.shared.or(&s.pushOnly)

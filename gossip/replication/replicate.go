@@ -54,6 +54,12 @@ func (c *Core) eachHolderLocked(slot int, send func(*peer)) {
 // lateAfter is the longest time that a healthy peer is expected to take to acknowledge a frame.
 const lateAfter = 20 * time.Millisecond
 
+// late reports whether an acknowledgement from the peer is overdue.
+func (p *peer) late(now time.Time) bool {
+	sent, waits := p.out.oldest()
+	return waits && now.Sub(sent) >= lateAfter
+}
+
 // Spread sends a whole cart to up to Tolerate peers that do not own it, so that they can replace unresponsive owners in
 // the write quorum. It chooses them in rank order for the cart's slot, but puts peers with overdue acknowledgements
 // last. They keep the cart until its owners have it. held is called as for [Core.Replicate].
@@ -63,10 +69,7 @@ func (c *Core) Spread(id [16]byte, state []byte, held func(holder uint64)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.o.Now()
-	late := func(s site) uint64 {
-		sent, waits := s.peer.out.oldest()
-		return flag(waits && now.Sub(sent) >= lateAfter)
-	}
+	late := func(s site) uint64 { return flag(s.peer.late(now)) }
 	spares := c.sparesLocked(slots.Of(id))
 	slices.SortStableFunc(spares, func(a, b site) int { return cmp.Compare(late(a), late(b)) })
 	for _, s := range spares[:min(len(spares), c.o.Tolerate)] {

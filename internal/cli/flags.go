@@ -145,7 +145,7 @@ func (c *config) check(given func(flag string) bool) error {
 	if err := c.access.check(); err != nil {
 		return err
 	}
-	if err := cmp.Or(c.customers.check(), c.checkout.check(given), c.durability.check(c.cluster.Cluster)); err != nil {
+	if err := cmp.Or(c.customers.check(), c.checkout.check(given), c.durability.check(c.cluster.Cluster, c.databaseURL)); err != nil {
 		return err
 	}
 	if err := c.shop.check(&c.access.catalog, &c.checkout); err != nil {

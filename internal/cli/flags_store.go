@@ -188,18 +188,20 @@ type durabilityConfig struct {
 
 func (c *durabilityConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.text, "durability", "default",
-		"durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
+		"durability of requests without a Cart-Durability header: default, database, zones=2, regions=2 or regions=all")
 	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
 		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
 }
 
-func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
+func (c *durabilityConfig) check(cluster node.Cluster, databaseURL string) (err error) {
 	c.level, err = store.ParseDurability(c.text)
 	switch {
 	case err != nil:
-		return fmt.Errorf("--durability is %q; it must be default, database, regions=N or regions=all", c.text)
+		return fmt.Errorf("--durability is %q; it must be default, database, zones=2, regions=N or regions=all", c.text)
 	case c.level.Regions() > 1 && cluster.WANListen == "":
 		return fmt.Errorf("--durability %s needs several regions; set --%s", c.text, wanListenFlag)
+	case c.level.NeedsZones() && cluster.Zone == "" && databaseURL == "":
+		return fmt.Errorf("--durability %s needs PostgreSQL or nodes in other zones; set --%s or --zone", c.text, databaseURLFlag)
 	case c.lag < 0:
 		return fmt.Errorf("--database-lag is %v; it must not be negative", c.lag)
 	}

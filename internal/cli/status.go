@@ -84,5 +84,6 @@ func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Write
 	c.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&all, "all", false, "also query the other nodes of the region, through the nodes in --admin")
 	program.NoVariable(cmd.Flags().Lookup("all"))
+	cmd.AddCommand(forgetMemberCommand(environ))
 	return cmd
 }

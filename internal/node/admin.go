@@ -65,6 +65,7 @@ func (n *Node) adminHandler() http.Handler {
 	mux.HandleFunc("GET /debug/cluster", n.serveStatus)
 	mux.HandleFunc("GET /debug/cluster/{start}", n.relayStatus)
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
+	mux.HandleFunc("DELETE /departures", n.serveForgetDeparture)
 	mux.HandleFunc("PUT /audit", n.serveAudit)
 	errorLog := slog.NewLogLogger(n.log.Handler(), slog.LevelError)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: errorLog}))
@@ -136,13 +137,15 @@ func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request) {
 	_ = e.Encode(n.Status()) // fails only if the client has disconnected
 }
 
-// withPeerAdmin wraps next, the handler for requests from peers, so that it also serves this node's status and the audit
-// command.
+// withPeerAdmin wraps next, the handler for requests from peers, so that it also serves this node's status and the
+// operators' commands.
 func (n *Node) withPeerAdmin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.Host {
 		case statusHost:
 			n.serveStatus(w, r)
+		case departureHost:
+			n.servePeerForgetDeparture(w, r)
 		case auditHost:
 			n.servePeerAudit(w, r)
 		default:

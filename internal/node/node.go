@@ -39,6 +39,7 @@ type Node struct {
 	forwards      *forwarder   // nil for a standalone node
 	handedOff     bool         // shutdown left unsaved changes to peers or a spill file
 	spills        spillFiles   // files with unsaved changes, written at shutdown or adopted at startup
+	handovers     handovers    // only in a region with local stores
 
 	customers customers
 	pricing   pricing

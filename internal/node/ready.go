@@ -57,6 +57,9 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 		fail("joining", fmt.Sprintf("the region name was rejected by %s; start this node with --region %s, or correct --join", at, region))
 	}
 	checks["filling"] = cmp.Or(status.FillProgress(core.Filling()...), "ok")
+	if reason := n.zoneFault(); reason != "" {
+		fail("zone", reason)
+	}
 	if offset, bad := core.ClockSkew(); bad {
 		fail("clock", fmt.Sprintf("this node's clock differs from the majority by %s", status.InWords(offset.Abs())))
 	}

@@ -60,8 +60,9 @@ func (n *Node) startService(ctx context.Context) error {
 		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
 	}
 	if n.region == nil {
-		n.onStop(stopTimeout, n.awaitStandbys)
+		n.onStop(stopTimeout, n.protectRetained)
 		n.service.AwaitAdmission(ctx)
+		n.adoptStandaloneSpills(ctx)
 		if c.FullIndex {
 			n.background(n.dropChangeLog)
 		}
@@ -81,6 +82,9 @@ func (n *Node) startService(ctx context.Context) error {
 	}
 	if c.Cluster.WANListen != "" {
 		n.background(n.saveRegionsNote)
+	}
+	if n.hasLocalStores() {
+		n.loadHandovers()
 	}
 	rescan := n.adoptSpills()
 	n.background(func(ctx context.Context) { n.cleanUpSpills(ctx, rescan) })
@@ -125,6 +129,7 @@ func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 		Tolerate:      c.Tolerate,
 		Carts:         carts,
 		Log:           log,
+		LocalStore:    n.config.DatabaseURL == "",
 		Network:       n.network(),
 		Logger:        n.log,
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,7 +17,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/cart/store"
-	"cartd/gossip"
 	"cartd/internal/base/fileutil"
 	"cartd/internal/ops/status"
 )
@@ -54,29 +54,43 @@ const (
 )
 
 // spillDirs returns the directories for spill files, in order of preference. The temporary directory comes last,
-// because a reboot may clear it.
+// because a reboot may clear it. A standalone node uses only its own directory.
 func (c *Config) spillDirs() []string {
+	if c.Cluster.Keys == nil {
+		return []string{c.DataDir}
+	}
 	if c.usesDataDir() {
 		return []string{c.DataDir, os.TempDir()}
 	}
 	return []string{os.TempDir()}
 }
 
-// nextSpillNameLocked returns a new, unique name for a spill file. The name includes the region and the fingerprint of
-// the active cluster key, which identifies the cluster. n.spills.mu must be held.
-func (n *Node) nextSpillNameLocked() string {
+// spillPrefixes returns the prefixes of the spill files that this node may adopt. It writes files with the first. In a
+// cluster, they name the region and the fingerprint of a cluster key.
+func (n *Node) spillPrefixes() (prefixes []string) {
+	if n.region == nil {
+		return n.databaseSpillPrefixes()
+	}
 	self := n.region.Status().Self
-	n.spills.sequence++
-	return fmt.Sprintf("%s%s-%v-%s-%d", UnsavedPrefix, self.Region, self.Keys[0], status.StartID(self.Start), n.spills.sequence)
+	for _, key := range self.Keys {
+		prefixes = append(prefixes, fmt.Sprintf("%s%s-%v-", UnsavedPrefix, self.Region, key))
+	}
+	return prefixes
 }
 
-// isOwnRegionSpill reports whether a spill file, which holds the unsaved changes of a stopped node, comes from this
-// cluster and region. The file's name must contain this node's region and the fingerprint of one of its cluster keys.
-func (n *Node) isOwnRegionSpill(name string) bool {
-	self := n.region.Status().Self
-	return slices.ContainsFunc(self.Keys, func(key gossip.Fingerprint) bool {
-		return strings.HasPrefix(name, fmt.Sprintf("%s%s-%v-", UnsavedPrefix, self.Region, key))
-	})
+// nextSpillNameLocked returns a new, unique name for a spill file. n.spills.mu must be held.
+func (n *Node) nextSpillNameLocked() string {
+	process := rand.Uint64()
+	if n.region != nil {
+		process = n.region.Status().Self.Start
+	}
+	n.spills.sequence++
+	return fmt.Sprintf("%s%s-%d", n.spillPrefixes()[0], status.StartID(process), n.spills.sequence)
+}
+
+// isOwnSpill reports whether a spill file comes from this cluster and region, or from this standalone node's database.
+func (n *Node) isOwnSpill(name string) bool {
+	return slices.ContainsFunc(n.spillPrefixes(), func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // writeSpill writes all unsaved changes to a new spill file in the first directory that works, and returns its path. It
@@ -111,10 +125,19 @@ func (n *Node) writeSpill() (path string, err error) {
 	return "", err
 }
 
-// unsavedChanges iterates over the changes that this node holds and the store does not have.
+// unsavedChanges iterates over the changes that this node holds and the store does not have. On a standalone node, it
+// includes those that a failover may lose.
 func (n *Node) unsavedChanges() iter.Seq[spill.Change] {
 	return func(yield func(spill.Change) bool) {
-		n.service.EachLacking(func(id [16]byte, payload []byte) bool { return yield(spill.Change{ID: id, Payload: payload}) })
+		more := true
+		add := func(id [16]byte, payload []byte) bool {
+			more = yield(spill.Change{ID: id, Payload: payload})
+			return more
+		}
+		n.service.EachLacking(add)
+		if more && n.region == nil {
+			n.service.EachRetained(add)
+		}
 	}
 }
 
@@ -152,8 +175,8 @@ func (n *Node) adoptSpills() (rescan bool) {
 			case !fileutil.IsOwn(info):
 				n.log.Warn("skipping a spill file that belongs to another user; its unsaved writes are not loaded; "+
 					"start a node as that user, or import the file with cartd restore", "file", path)
-			case !n.isOwnRegionSpill(name):
-				n.log.Warn("skipping a spill file of another region or cluster; use cartd restore to merge it into its store", "file", path)
+			case !n.isOwnSpill(name):
+				n.log.Warn("skipping a spill file of another region or cluster, or of another database; use cartd restore to merge it into its store", "file", path)
 			case spill.IsPart(name) && time.Since(info.ModTime()) < partialFileTimeout:
 				rescan = true
 			default:

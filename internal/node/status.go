@@ -57,6 +57,10 @@ func (n *Node) Status() *status.Document {
 		doc.Abroad, doc.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
 		doc.AwaitsRegions, doc.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
 		doc.Durability = n.durabilityStatus()
+		doc.Zones = &status.Zones{Required: n.config.Durability.NeedsZones(), Replicas: n.config.Cluster.Replicas}
+		if n.hasLocalStores() {
+			doc.Departures = n.reviewHandovers(doc)
+		}
 		doc.Forwards.ForOthers = n.forwards.received.Load()
 		offset, bad := n.region.Core().ClockSkew()
 		doc.Clock = status.Clock{Offset: offset.Seconds(), Bad: bad}

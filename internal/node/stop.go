@@ -66,6 +66,9 @@ func runWithTimeout(timeout time.Duration, stop func(context.Context) error) err
 func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
 	defer cancel()
+	if n.hasLocalStores() {
+		n.beginHandover()
+	}
 	if n.region != nil {
 		n.region.SetState(replication.Draining)
 		_, _ = n.writeSpill() // writeSpill logs any error
@@ -75,20 +78,45 @@ func (n *Node) drain(ctx context.Context) error {
 }
 
 // flush waits until the database has all unsaved changes, or until enough peers hold them. If neither happens within
-// the flush time, it leaves them in a spill file. It returns an error only if that fails too.
+// the flush time, it leaves them in a spill file. It returns an error if that fails too, or if the peers lack
+// carts of a local store.
 func (n *Node) flush(ctx context.Context) error {
 	_, _ = n.writeSpill() // now including the last requests; writeSpill logs any error
-	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
+	flushing, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
 	defer cancel()
 	warning := time.AfterFunc(flushWarnAfter, func() {
+		if n.hasLocalStores() && n.service.Stalled() == nil {
+			n.log.Warn("delaying shutdown: handing this node's carts over to its peers; do not kill the node", "for", n.config.Cluster.FlushTime)
+			return
+		}
 		n.log.Warn("delaying shutdown: unsaved writes have reached neither the database nor enough peers; "+
 			"do not kill the node, which keeps trying for --flush-time",
 			"for", n.config.Cluster.FlushTime, "database", n.service.Stalled())
 	})
 	defer warning.Stop()
-	err := n.service.Flush(ctx)
+	err := n.service.Flush(flushing)
+	if !n.hasLocalStores() {
+		return n.settleUnsaved(err)
+	}
+	handedOver := err == nil || !n.region.Core().NeedsHandover()
+	if n.region.Core().Peers() <= n.config.Cluster.Tolerate {
+		n.log.Info("too few peers stay to take over this node's carts; keep its --data-dir")
+	}
+	err = n.settleUnsaved(err)
+	n.endHandover(ctx, handedOver)
+	if !handedOver {
+		return errors.Join(errNotHandedOver, err)
+	}
+	return err
+}
+
+var errNotHandedOver = errors.New("the other nodes did not receive all of this node's carts within --flush-time; " +
+	"keep its --data-dir, start it again, and stop it once cartd status is ok")
+
+// settleUnsaved deletes or writes the spill file, depending on err, the result of [cart.Service.Flush].
+func (n *Node) settleUnsaved(err error) error {
 	switch {
-	case err == nil:
+	case err == nil, errors.Is(err, cart.ErrNotHandedOver):
 		n.spills.clear()
 		return nil
 	case errors.Is(err, cart.ErrLeft):
@@ -105,14 +133,6 @@ func (n *Node) flush(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("unsaved writes may be lost: they reached neither the database, enough peers nor a spill file: %w", err)
-}
-
-// awaitStandbys gives the database's standbys a moment to receive the last writes of a standalone node.
-func (n *Node) awaitStandbys(ctx context.Context) error {
-	if n.config.DatabaseURL != "" && n.databaseErr() == nil {
-		_ = n.service.Flush(ctx) // closeService reports any unsaved changes
-	}
-	return nil
 }
 
 // closeService closes the cart service. If flush has handed the unsaved changes to peers or a spill file, it waits only

@@ -5,3 +5,6 @@ package wire
 // Orders is the first version whose nodes support quote ids, held prices, holds, selections, quoted prices, invoice
 // data, the references of earlier payment attempts, and erasures that wait for a payment.
 const Orders = 5
+
+// Zones is the first version whose nodes support the durability level zones=2.
+const Zones = 6

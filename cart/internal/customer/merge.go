@@ -46,7 +46,7 @@ func (m *Manager) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 // join merges guest, the state of the cart q.Guest, into the customer's cart.
 func (m *Manager) join(ctx context.Context, q MergeRequest, guest *crdt.State, into Location) (MergeResult, error) {
 	result := MergeResult{Cart: into.ID}
-	local := q.Durability & store.Database // finishMerge waits for the other regions
+	local := q.Durability.WithRegions(0) // finishMerge waits for the other regions
 	written, reached, err := m.o.Carts.WriteAs(ctx, into, local, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
 		outcome, err := by.Merge(from, q.Guest, guest)
 		if err != nil {

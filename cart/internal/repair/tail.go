@@ -76,6 +76,9 @@ func (l *logReader) readLog() (more bool) {
 	if page.Gap && l.recalling.CompareAndSwap(false, true) {
 		l.Tasks.Go(l.recallErasures)
 	}
+	if read || t.failing {
+		l.Store.Down.Store(t.failing)
+	}
 	outage := t.failing && l.Clock.Elapsed()-t.readAt >= int64(logOutageAfter)
 	l.setLogReadable(!outage)
 

@@ -87,6 +87,13 @@ func (r *Cart) awaitLocked(ctx context.Context, giveUp <-chan struct{}, ready fu
 	return true
 }
 
+// awaitForLocked is like awaitLocked, but gives up after the timeout.
+func (r *Cart) awaitForLocked(ctx context.Context, timeout time.Duration, ready func() bool) bool {
+	over, stop := r.table.Scheduler.After(timeout)
+	defer stop()
+	return r.awaitLocked(ctx, over, ready)
+}
+
 // cleanLocked reports whether r can be evicted: all its changes are durable and saved, and no request or background
 // task is using it.
 func (r *Cart) cleanLocked() bool {
@@ -104,6 +111,7 @@ type sequence struct {
 	outbound        *crdt.Delta // durable changes that have not been sent to remote regions yet
 	overtaken       bool        // durable includes safe changes that follow a pending one; see overtakeLocked
 	display         display
+	zones           *zoneCopies // nil until a write needs two zones
 }
 
 // Change is one step in a cart's sequence, with its progress toward durability. The cart's lock guards it.
@@ -193,6 +201,9 @@ func (r *Cart) acknowledge(c *Change, holder uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.addHolderLocked(c, holder)
+	if r.zones != nil {
+		r.creditZoneLocked(holder, spanOf(c.delta))
+	}
 	r.advanceLocked()
 }
 

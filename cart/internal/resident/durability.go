@@ -298,12 +298,14 @@ func (r *Cart) resendLocked() {
 // pending now.
 func (r *Cart) wholeLocked() (payload []byte, held func(holder uint64)) {
 	pending := slices.Clone(r.pending)
+	events := span{end: extentOf(r.latest)}
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *r.latest}), func(holder uint64) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, c := range pending {
 			r.addHolderLocked(c, holder)
 		}
+		r.creditZoneLocked(holder, events)
 		r.advanceLocked()
 	}
 }

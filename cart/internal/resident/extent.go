@@ -37,6 +37,17 @@ func (e extent) join(o extent) extent {
 	return extent{vv: e.vv.Join(o.vv)}
 }
 
+// extend returns e with the events of s, or e itself if that would leave a gap.
+func (e extent) extend(s span) extent {
+	switch {
+	case e.includes(s.end) || !e.vv.Descends(s.base):
+		return e
+	case s.end.includes(e):
+		return s.end
+	}
+	return e.join(s.end)
+}
+
 // span is the set of events in a delta: those in end but not in base.
 type span struct {
 	base crdt.VV

@@ -86,6 +86,7 @@ func (t *Table) MayLeave(since int64) bool {
 // Lost reports that the peer with the given start id has failed or is about to stop. It may have held unsaved changes,
 // so they are all saved without the usual pause.
 func (t *Table) Lost(holder uint64) {
+	t.peerLosses.Add(1)
 	if t.Mode.DefersSaves() {
 		lost := flush.Loss{At: t.Clock.Elapsed(), Peers: max(t.Peers.Tolerate, t.Peers.Peers()+1)}
 		t.losses.Add(holder, lost, t.backlog.All())

@@ -207,6 +207,11 @@ func (t *Table) consultPeers(f *found, sh *shard, id rules.ID, owned bool) {
 	if len(f.peers) > 0 || f.inFragments {
 		return
 	}
+	storeFailed := f.partial == nil && freshnessAfter(f.err) == unread
+	if storeFailed && t.Mode.SharesStore() { // the fault may be only this node's
+		f.peers, f.allResponded = t.Peers.States(id, source.OwnersStores)
+		return
+	}
 	partLost := f.partial != nil || errors.Is(f.err, store.ErrIncomplete)
 	wholeLost := absent && t.mayHaveLost(id)
 	if partLost || wholeLost {

@@ -48,7 +48,7 @@ func (t *Table) Keep(own, handover [slots.Count / 64]uint64) {
 	}
 }
 
-// Seeded returns the owned slots that are fully indexed, so that [Table.Digests] and [Table.EachVersion] cover all
+// Seeded returns the slots that are fully indexed, so that [Table.Digests] and [Table.EachVersion] cover all
 // their stored carts. There are none while the node follows the change log.
 func (t *Table) Seeded() [slots.Count / 64]uint64 {
 	var seeded slotSet
@@ -83,13 +83,35 @@ func (t *Table) Indexed() bool {
 }
 
 // keptLocked returns the slots whose carts may stay in memory and in the index.
-func (sh *shard) keptLocked() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
+func (sh *shard) keptLocked() shardSlots { return sh.activeLocked() | sh.lingering }
 
-// assign sets the shard's owned and handover slots, and reports whether it gained any.
+// activeLocked returns the slots that this node owns, is handing over, or has just received a change in.
+func (sh *shard) activeLocked() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
+
+// lingerLocked keeps the slots in before while the shared store is down. A handover then covers only unsaved changes, so the
+// new owners can fetch the other carts only from this node's memory.
+func (sh *shard) lingerLocked(before shardSlots) {
+	sh.lingering = 0
+	if sh.table.Store.Down.Load() {
+		sh.lingering = before
+	}
+}
+
+// indexableLocked returns the slots whose stored carts belong in a full index. Those in a local store must be handed over
+// too, because no other node can read them.
+func (sh *shard) indexableLocked() shardSlots {
+	if sh.table.Mode.SharesStore() {
+		return sh.own
+	}
+	return sh.own | sh.handover
+}
+
+// assign sets the shard's owned and handover slots, and reports whether it gained any to own or to index.
 func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	before := sh.keptLocked()
+	indexable := sh.indexableLocked()
 	gained = own&^sh.own != 0
 	if changed := own ^ sh.own; changed != 0 {
 		for i := range changed.all() {
@@ -107,11 +129,12 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 		}
 	}
 	sh.own, sh.handover = own, handover
-	sh.scanning &= own
-	sh.indexed &= own
+	sh.scanning &= sh.indexableLocked()
+	sh.indexed &= sh.indexableLocked()
 	sh.verified &= own
+	sh.lingerLocked(before)
 	sh.releaseLocked(before&^sh.keptLocked(), math.MaxInt64)
-	return gained
+	return gained || sh.indexableLocked()&^indexable != 0
 }
 
 // touchLocked records that a cart has changed, which keeps its slot for two ticks if it is not owned.
@@ -124,6 +147,7 @@ func (sh *shard) age(now int64) {
 	defer sh.mu.Unlock()
 	before := sh.keptLocked()
 	sh.recent = [2]shardSlots{0, sh.recent[0]}
+	sh.lingerLocked(before)
 	sh.releaseLocked(before&^sh.keptLocked(), now-1)
 	sh.evictNonOwnedLocked(now - 1)
 }

@@ -106,6 +106,7 @@ func (t *Table) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte,
 		err := t.joinLocked(r, d, safe, peer)
 		if err == nil {
 			r.creditSenderLocked(peer, d)
+			r.creditZoneLocked(peer, spanOf(d))
 			r.savedIn = t.retention.now() // in case the store already has it
 		}
 		if err == nil && durable {

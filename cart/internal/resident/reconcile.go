@@ -14,13 +14,13 @@ import (
 
 // The functions in this file apply what package repair finds in the store: by a scan, in the change log, or by a recheck.
 
-// BeginScan returns the owned slots that are not indexed yet, or all of them, and marks them as being scanned.
+// BeginScan returns the indexable slots that are not indexed yet, or all of them, and marks them as being scanned.
 func (t *Table) BeginScan(all bool) [slots.Count / 64]uint64 {
 	var wanted slotSet
 	for i := range t.shards {
 		sh := &t.shards[i]
 		sh.mu.Lock()
-		sh.scanning = sh.own
+		sh.scanning = sh.indexableLocked()
 		if !all {
 			sh.scanning &^= sh.indexed
 		}
@@ -61,7 +61,7 @@ func (sh *shard) compare(stored map[rules.ID]uint64) []source.Difference {
 			sh.setVersionLocked(id, version)
 		}
 	}
-	sh.verified |= empty
+	sh.verified |= empty & sh.own
 
 	var differ []source.Difference
 	var outdated []store.StoredVersion // the index entries of the carts that differ and are not resident

@@ -127,7 +127,7 @@ func (r *Cart) setStoredLocked(stored, was extent) {
 }
 
 // updateNonOwnedLocked refreshes a non-owned copy, unless that was done within the last tick. If neither the store nor
-// the peers respond, a cart in a kept slot is served as it is, because its owners may be down too. For other carts it
+// the peers respond, a cart in an active slot is served as it is, because its owners may be down too. For other carts it
 // returns an error. It releases r.mu while it waits.
 func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart) error {
 	minTick := t.ticks.Load()
@@ -145,7 +145,7 @@ func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart) error {
 		if sh.own.has(r.id) { // from now on this node receives all its changes
 			delete(sh.nonOwned, r.id)
 		}
-	case !sh.keptLocked().has(r.id):
+	case !sh.activeLocked().has(r.id):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the cart from its owners; retry", Err: ctx.Err()}
 	}
 	return nil

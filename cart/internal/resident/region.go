@@ -139,9 +139,7 @@ func (t *Table) awaitRegionsLocked(ctx context.Context, r *Cart, state *crdt.Sta
 			state = r.durable
 		}
 		remote.CrossAndConfirm(r.id, statePayload(state), held)
-		over, stop := t.Scheduler.After(ConfirmWait)
-		enough = r.awaitLocked(ctx, over, func() bool { return 1+len(others) >= need })
-		stop()
+		enough = r.awaitForLocked(ctx, ConfirmWait, func() bool { return 1+len(others) >= need })
 	}
 	return 1 + len(others), enough
 }

@@ -29,13 +29,14 @@ type shard struct {
 	partial   bool          // the index has only the carts in memory
 	erasures  offheap.Table // erased carts that a partial index lacks, with the tick at which they became known
 
-	own      shardSlots         // this node receives all their changes
-	handover shardSlots         // kept until their owners have them
-	recent   [2]shardSlots      // non-owned slots that received a change during this tick and the previous one
-	scanning shardSlots         // owned slots in the current scan
-	indexed  shardSlots         // owned slots whose index includes all stored carts
-	verified shardSlots         // owned slots whose stored states are known to be safe; see storeTrusted
-	nonOwned map[rules.ID]*Cart // the awake carts that may have missed changes
+	own       shardSlots         // this node receives all their changes
+	handover  shardSlots         // kept until their owners have them
+	recent    [2]shardSlots      // non-owned slots that received a change during this tick and the previous one
+	lingering shardSlots         // kept until the shared store is back
+	scanning  shardSlots         // owned slots in the current scan
+	indexed   shardSlots         // owned slots whose index includes all stored carts
+	verified  shardSlots         // owned slots whose stored states are known to be safe; see storeTrusted
+	nonOwned  map[rules.ID]*Cart // the awake carts that may have missed changes
 
 	followed map[rules.ID]*notifier      // the carts that have followers
 	merged   map[rules.ID]crdt.Timestamp // merged guest carts and their expiry; see WatchMerged

@@ -48,9 +48,10 @@ type Table struct {
 	incomplete incomplete
 	outbound   outboundCarts
 
-	queue   *flush.Queue[*Change]
-	backlog flush.Ages // the dirty carts, if saves are deferred
-	losses  flush.Losses
+	queue      *flush.Queue[*Change]
+	backlog    flush.Ages // the dirty carts, if saves are deferred
+	losses     flush.Losses
+	peerLosses atomic.Uint64 // calls of Lost
 
 	unconfirmed unconfirmed // only Tick uses it
 	counters    counters

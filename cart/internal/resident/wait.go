@@ -72,9 +72,7 @@ func (r *Cart) awaitContextLocked(ctx context.Context, c *rules.Context, at func
 		return nil
 	}
 	for waited := time.Duration(0); waited < ContextWait; waited += RefreshAfter {
-		over, stop := t.Scheduler.After(RefreshAfter)
-		seen := r.awaitLocked(ctx, over, ready)
-		stop()
+		seen := r.awaitForLocked(ctx, RefreshAfter, ready)
 		if err := r.CheckFormat(); err != nil {
 			return err
 		}
@@ -139,7 +137,7 @@ func (r *Cart) AwaitDurable(ctx context.Context, want store.Durability) (store.R
 	}
 	rejected := func() bool { return r.rejected && needsStore }
 	r.awaitLocked(ctx, stall, func() bool { return durable() || rejected() })
-	if !durable() || !t.confirmAdmissionLocked(ctx, r) {
+	if !durable() || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, target, want) {
 		return store.Reached{}, false
 	}
 	regions, enough := t.awaitRegionsLocked(ctx, r, target, want)

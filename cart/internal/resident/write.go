@@ -106,6 +106,9 @@ func (t *Table) CheckWritable(want store.Durability) error {
 	if err != nil {
 		return &rules.Error{Reason: rules.NotDurable, Detail: "this node cannot make writes durable right now; nothing was changed, so retry later", Err: err}
 	}
+	if want.NeedsZones() {
+		return t.checkZones()
+	}
 	return nil
 }
 
@@ -138,6 +141,7 @@ func (r *Cart) Append(d *crdt.Delta, base, state *crdt.State, want store.Durabil
 			c.askRegionsLocked()
 		}
 		t.Peers.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.acknowledge(c, holder) })
+		r.expectInOtherZoneLocked(d, want)
 	}
 	return c
 }
@@ -166,7 +170,7 @@ func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (sto
 	r.mu.Unlock()
 	t.Scheduler.Wait(c.done, stalled, ctx.Done())
 	r.mu.Lock()
-	if !c.durable || !t.confirmAdmissionLocked(ctx, r) {
+	if !c.durable || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, c.state, want) {
 		return store.Reached{}, ErrNotDurable
 	}
 	regions, enough := t.awaitRegionsLocked(ctx, r, c.state, want) // the database commit proceeds concurrently

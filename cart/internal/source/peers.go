@@ -12,6 +12,7 @@ import (
 // Peers is a node's replicator, with its optional interfaces resolved once. A standalone node has one without peers.
 type Peers struct {
 	Replicator
+	Topology
 	Tolerate int // how many peers, together with this node, form a write quorum
 	env      *Env
 
@@ -32,7 +33,10 @@ func newPeers(e *Env, o Options) *Peers {
 	if r == nil {
 		r = noPeers{}
 	}
-	p := &Peers{Replicator: r, Tolerate: max(o.Tolerate, 1), env: e}
+	p := &Peers{Replicator: r, Topology: noTopology{}, Tolerate: max(o.Tolerate, 1), env: e}
+	if topology, ok := r.(Topology); ok {
+		p.Topology = topology
+	}
 	p.Coverage, _ = r.(CoverageReporter)
 	p.Offerer, _ = r.(Offerer)
 	p.Confirmer, _ = r.(RegionConfirmer)
@@ -73,6 +77,7 @@ type Reach uint8
 const (
 	ThisRegion Reach = iota
 	AllRegions
+	OwnersStores // like ThisRegion, and the owners also read the shared store
 )
 
 // States returns other nodes' durable states of a cart, and whether every node gave a definite response.
@@ -82,10 +87,15 @@ func (p *Peers) States(id rules.ID, reach Reach) (states []*crdt.State, complete
 		complete bool
 	}
 	done := make(chan struct{})
-	p.Fetch(id, reach == AllRegions, func(payloads [][]byte, complete bool) {
+	answer := func(payloads [][]byte, complete bool) {
 		reply.payloads, reply.complete = payloads, complete
 		close(done)
-	})
+	}
+	if reach == OwnersStores {
+		p.FetchStored(id, answer)
+	} else {
+		p.Fetch(id, reach == AllRegions, answer)
+	}
 	p.env.Scheduler.Wait(done, p.env.Tasks.Context().Done(), nil)
 	if !sched.Closed(done) {
 		return nil, false

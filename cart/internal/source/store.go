@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/internal/sched"
@@ -15,6 +16,9 @@ import (
 type Store struct {
 	store.Store
 	env *Env
+
+	// Down is set if the last periodic probe, or the last read of the change log, failed.
+	Down atomic.Bool
 
 	// These are nil if the store does not implement them.
 	Lister      store.Lister
@@ -202,10 +206,10 @@ func (s *Store) AwaitProbe(wake <-chan struct{}) bool {
 
 // ProbeFails is the periodic form of Unreachable. It sends no query if the store's own check has just succeeded.
 func (s *Store) ProbeFails() bool {
-	if m := s.monitor; m != nil && m.Responsive() {
-		return false
-	}
-	return s.Unreachable()
+	responsive := s.monitor != nil && s.monitor.Responsive()
+	fails := !responsive && s.Unreachable()
+	s.Down.Store(fails)
+	return fails
 }
 
 // MayHaveRolledBack reports whether the store is unreachable or has left the given incarnation. In both cases it may

@@ -2800,13 +2800,15 @@ export interface components {
          *       database.
          *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
          *       own file instead of a shared database, this adds a commit to the responding node's file.
+         *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+         *       A node's own file never counts.
          *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
          *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
          *       503 `not-durable`, and the write can still reach them later.
          *
-         *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-         *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-         *     regions.
+         *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+         *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+         *     remaining regions.
          * @example default
          */
         CartDurability: string;
@@ -2879,7 +2881,7 @@ export interface components {
         /**
          * @description The durability that the write had reached when the server responded. `database` means that it was committed to
          *     the database, or to a standalone node's file. `peers=N` means that N nodes held it, including the responding
-         *     node. If you requested regions, their number follows, as in `peers=2; regions=2`.
+         *     node. If the request named zones or needed regions, they follow, as in `peers=2; zones=2; regions=2`.
          */
         CartDurability: string;
         /** @description Present if the response includes only the changed lines. Absent if it includes the whole cart. */
@@ -2986,13 +2988,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3168,13 +3172,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3264,13 +3270,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3391,13 +3399,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3506,13 +3516,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3605,13 +3617,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3709,13 +3723,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3831,13 +3847,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -3937,13 +3955,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -4043,13 +4063,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -4329,13 +4351,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -5128,13 +5152,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -5360,13 +5386,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
@@ -5421,13 +5449,15 @@ export interface operations {
                  *       database.
                  *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
                  *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
                  *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
                  *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
                  *       503 `not-durable`, and the write can still reach them later.
                  *
-                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
-                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
-                 *     regions.
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
                  * @example default
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];

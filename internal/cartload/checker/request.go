@@ -153,7 +153,7 @@ const (
 
 // validDurability matches a valid Cart-Durability response header. peers=1 is invalid, because one node alone never
 // acknowledges a write.
-var validDurability = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; regions=[1-9][0-9]*)?$`)
+var validDurability = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; zones=2)?(; regions=[1-9][0-9]*)?$`)
 
 // regionsOf returns the region count in a Cart-Durability value, or 1 if it has none.
 func regionsOf(durability string) int {
@@ -164,7 +164,12 @@ func regionsOf(durability string) int {
 
 // satisfies reports whether the durability reached is at least as strong as the durability requested.
 func satisfies(reached, asked string) bool {
-	return regionsOf(reached) >= regionsOf(asked) && (strings.HasPrefix(reached, "database") || !strings.HasPrefix(asked, "database"))
+	for _, part := range []string{"database", "zones=2"} {
+		if strings.Contains(asked, part) && !strings.Contains(reached, part) {
+			return false
+		}
+	}
+	return regionsOf(reached) >= regionsOf(asked)
 }
 
 // decode parses the cart in a successful response and checks the invariants that hold for every response.

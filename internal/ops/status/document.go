@@ -29,7 +29,9 @@ type Document struct {
 	Forwards Forwards             `json:"forwards"`
 	Refused  Refused              `json:"refused"`
 
-	ChangeLog *ChangeLog `json:"change_log,omitempty"`
+	ChangeLog  *ChangeLog  `json:"change_log,omitempty"`
+	Zones      *Zones      `json:"zones,omitempty"`
+	Departures []Departure `json:"departures,omitempty"`
 
 	Wire     uint64   `json:"wire,omitempty"`     // highest wire version that all nodes of all regions support
 	Outdated []string `json:"outdated,omitempty"` // nodes with a lower wire version than this one, or their regions

@@ -68,6 +68,8 @@ func Judge(doc *Document) []Finding {
 	}
 	all.links(doc)
 	all.slots(doc)
+	all.zones(doc)
+	all.departures(doc)
 	all.discovery(doc)
 	all.durability(doc)
 	all.regions(doc)
@@ -138,7 +140,7 @@ func (doc *Document) age(since time.Time) string { return InWords(doc.since(sinc
 func (doc *Document) since(t time.Time) time.Duration { return max(0, doc.Time.Sub(t)) }
 
 func (all *findings) serving(doc *Document) {
-	for _, check := range []string{"serving", "joining"} {
+	for _, check := range []string{"serving", "joining", "zone"} {
 		if message, found := doc.Checks[check]; found && message != "ok" {
 			all.add(AtRisk, check, "the node is not ready: %s", message)
 		}
@@ -235,6 +237,7 @@ func (all *findings) links(doc *Document) {
 		case doc.replaced(l):
 		case !l.Up && doc.hasMember(func(m Member) bool { return m.StartID == l.StartID }):
 			all.add(AtRisk, "link", "connection to %s is down: %s", ShortName(l.Peer), l.LastError)
+		case !l.Up && l.Draining: // it was stopped
 		case !l.Up:
 			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
 		case l.NeedsSync && !hasAllThatCanBeSent:

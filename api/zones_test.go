@@ -1,0 +1,42 @@
+package api
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+
+	"cartd/cart"
+	"cartd/cart/store"
+	"cartd/internal/wire"
+)
+
+func TestZonesInResponses(t *testing.T) {
+	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Shared = true })
+	path := s.create(`{"currency":"EUR"}`).path + "/line-items"
+	old := versioned{&handlerOwner{Handler: s.handler}, wire.Zones - 1}
+	current := versioned{&handlerOwner{Handler: s.handler}, wire.Zones}
+	dead := roundTrip(func(*http.Request) (*http.Response, error) { return nil, errors.New("connection refused") })
+
+	for name, targets := range map[string][]http.RoundTripper{"owner": nil, "forwarded": {old, current}, "taken over": {old, dead}} {
+		entry := *s
+		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners(targets), Durability: store.Default.InTwoZones()})
+		for requested, want := range map[string]string{
+			"":                           "database",
+			"zones=2":                    "database; zones=2",
+			"database;zones=2;regions=1": "database; zones=2; regions=1",
+		} {
+			var headers []string
+			if requested != "" {
+				headers = []string{"Cart-Durability", requested}
+			}
+			a := entry.do("POST", path, `{"sku":"A"}`, headers...).want(http.StatusOK)
+			if got := a.header.Get("Cart-Durability"); got != want {
+				t.Errorf("%s, %q: got %q, want %q", name, requested, got, want)
+			}
+		}
+	}
+	forwardThrough(s, old, current).do("POST", path, `{"sku":"A"}`, "Cart-Durability", "zones=2").want(http.StatusOK)
+	if len(old.seen) != 0 || len(current.seen) != 4 {
+		t.Errorf("the old owner got %d requests and the current one %d, want 0 and 4", len(old.seen), len(current.seen))
+	}
+}

@@ -1,0 +1,25 @@
+package source
+
+// Topology is the part of a [Replicator] that depends on where the peers run and store their carts. It is separate because the
+// released interfaces cannot gain methods.
+type Topology interface {
+	// HoldsInOtherZone reports whether the peer with the given start id counts as a holder, and is in another zone.
+	HoldsInOtherZone(holder uint64) bool
+	// ReachesOtherZone reports whether any peer in another zone can hold a change.
+	ReachesOtherZone() bool
+	// SendToOtherZone sends a whole state to one such peer. It calls held like Replicate.
+	SendToOtherZone(id [16]byte, state []byte, held func(holder uint64))
+	// NeedsHandover reports whether this draining node has carts that too few of the remaining peers hold.
+	NeedsHandover() bool
+	// FetchStored is like Fetch, but the cart's owners read it from the shared store.
+	FetchStored(id [16]byte, answer func(payloads [][]byte, complete bool))
+}
+
+// noTopology stands in for a replicator that knows nothing of zones and stores.
+type noTopology struct{}
+
+func (noTopology) HoldsInOtherZone(uint64) bool                        { return false }
+func (noTopology) ReachesOtherZone() bool                              { return false }
+func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64))      {}
+func (noTopology) NeedsHandover() bool                                 { return false }
+func (noTopology) FetchStored(_ [16]byte, answer func([][]byte, bool)) { answer(nil, false) }

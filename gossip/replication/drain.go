@@ -1,0 +1,54 @@
+package replication
+
+// A local store may be deleted as soon as its node has stopped. So before such a node leaves, a write quorum of the peers
+// that stay must have each of its carts. Usually the other owners are one already, and a comparison with them suffices.
+// Copying the carts to their new owners would make every rolling restart slow, and is left to the peers.
+
+// NeedsHandover reports whether this draining node has carts that too few of the remaining peers are known to hold. It is
+// false if those peers cannot form a write quorum, as when the whole region stops.
+func (c *Core) NeedsHandover() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	staying := 0
+	for _, p := range c.peers {
+		running := p.up || p.member
+		if running && !p.leaving() && c.isRelevantLocked(p) {
+			staying++
+		}
+	}
+	return c.draining && staying > c.o.Tolerate && !c.handedToQuorumLocked()
+}
+
+// handedToQuorumLocked reports whether more than Tolerate available owners have received each slot in handover.
+func (c *Core) handedToQuorumLocked() bool {
+	safe := c.slotsWithQuorumLocked(func(p *peer) *slotSet { return &p.handedOver })
+	left := c.handover.slots.without(&safe)
+	return left.empty()
+}
+
+// leftToPeersLocked returns the slots that this draining node need not send to p, because enough other peers owned them
+// already.
+func (c *Core) leftToPeersLocked(p *peer) slotSet {
+	if !c.draining || !c.o.LocalStore {
+		return slotSet{}
+	}
+	kept := c.slotsWithQuorumLocked(func(p *peer) *slotSet { return &p.ownedBeforeDrain })
+	return kept.without(&p.ownedBeforeDrain)
+}
+
+// slotsWithQuorumLocked returns the slots that are in the given set of more than Tolerate of their available owners.
+func (c *Core) slotsWithQuorumLocked(setOf func(*peer) *slotSet) slotSet {
+	moreThan := make([]slotSet, c.o.Tolerate+1) // element n has the slots that more than n owners have
+	for _, p := range c.peers {
+		if !p.available() {
+			continue
+		}
+		has := p.owns.and(setOf(p))
+		for n := c.o.Tolerate; n > 0; n-- {
+			oneMore := moreThan[n-1].and(&has)
+			moreThan[n] = moreThan[n].or(&oneMore)
+		}
+		moreThan[0] = moreThan[0].or(&has)
+	}
+	return moreThan[c.o.Tolerate]
+}

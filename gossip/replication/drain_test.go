@@ -1,0 +1,50 @@
+package replication
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+func localStores(o *CoreOptions) { o.LocalStore = true }
+
+func TestRollingRestartSendsNoCarts(t *testing.T) {
+	s := connected(t, 6, localStores)
+	s.spread(300)
+	s.run(5 * time.Second)
+	a := s.node(1)
+	before := a.Status().Counters.StatesSent
+
+	a.SetDraining(true)
+	expect(t, "a handover is needed at first", a.NeedsHandover(), true)
+	s.run(3 * time.Second)
+	expect(t, "a handover is still needed", a.NeedsHandover(), false)
+	expect(t, "carts sent", a.Status().Counters.StatesSent, before)
+}
+
+func TestWholeRegionStopsWithoutHandover(t *testing.T) {
+	s := connected(t, 4, localStores)
+	s.spread(10)
+	for _, a := range s.nodes {
+		a.SetDraining(true)
+	}
+	s.run(100 * time.Millisecond)
+	for _, a := range s.nodes {
+		expect(t, a.name+" needs a handover", a.NeedsHandover(), false)
+	}
+}
+
+func TestOwnerWithoutDatabaseIsTriedLast(t *testing.T) {
+	s := connected(t, 4)
+	id := cartID(1)
+	first := s.nodes[s.owners(id)[0]]
+	first.SetLogReadable(false)
+	s.run(time.Second)
+
+	var tried []string
+	s.nonOwner(id).Forward(id, false, func(owner Member) bool {
+		tried = append(tried, owner.Name)
+		return false
+	})
+	expect(t, "position of the first owner", slices.Index(tried, first.o.Self.Name), 2)
+}
