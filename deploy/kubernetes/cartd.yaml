@@ -158,7 +158,7 @@ spec:
                 fieldRef: {fieldPath: status.podIP}
             - name: CARTD_REGION # never change the name of a running region
               value: "local"
-            - name: CARTD_ZONE # empty before Kubernetes 1.35, which is harmless
+            - name: CARTD_ZONE # if empty, as before Kubernetes 1.35, losing a zone can lose writes; see docs/kubernetes.md
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             - name: CARTD_DATABASE_URL

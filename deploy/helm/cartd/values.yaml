@@ -69,6 +69,10 @@ spread:
   hosts: DoNotSchedule
   zones: ScheduleAnyway
 
+# The field of the pod that names its zone. The default is the label topology.kubernetes.io/zone, which Kubernetes sets
+# from version 1.35 on.
+zoneFieldPath: ""
+
 # Lets as many pods be evicted at once as the setting tolerate allows.
 disruptionBudget:
   enabled: true

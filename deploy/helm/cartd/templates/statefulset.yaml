@@ -73,9 +73,9 @@ spec:
                 fieldRef: {fieldPath: status.podIP}
             - name: CARTD_REGION # never change the name of a running region
               value: {{ include "cartd.region" . | quote }}
-            - name: CARTD_ZONE # empty before Kubernetes 1.35, which is harmless
+            - name: CARTD_ZONE # if empty, as before Kubernetes 1.35, losing a zone can lose writes; see docs/kubernetes.md
               valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+                fieldRef: {fieldPath: {{ .Values.zoneFieldPath | default "metadata.labels['topology.kubernetes.io/zone']" | quote }}}
             {{- with .Values.database }}
             {{- if .mount }}
             - name: CARTD_DATABASE_URL_FILE
