@@ -12,7 +12,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// turnsPerRound is how many seconds of load each build gets in a round of measureAgainstRelease.
+// turnsPerRound is how many seconds of load each system gets in a round of alternate.
 const turnsPerRound = 10
 
 // measureAgainstRelease compares the CPU time of keyedMix on one node and its database with that of release 0.3.0, whose
@@ -24,7 +24,7 @@ func measureAgainstRelease(b *testing.B, res *results) {
 	ratio := measurement{name: "keyed mix, one node on PostgreSQL vs. release 0.3.0: CPU time", unit: "×", limit: 1.1}
 	var ofRelease []float64
 	for range *benchRounds {
-		perRequest := alternateMix(b, programs)
+		perRequest := alternate(b, keyedMix, startProgram(b, programs[0]), startProgram(b, programs[1]))
 		ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
 		ofRelease = append(ofRelease, perRequest[0])
 	}
@@ -32,27 +32,31 @@ func measureAgainstRelease(b *testing.B, res *results) {
 	res.measurements = append(res.measurements, ratio)
 }
 
-// alternateMix runs one round on new databases, and returns each program's CPU time per request in µs.
-func alternateMix(b *testing.B, programs [2]string) (perRequest [2]float64) {
-	var systems [2]system
+// startProgram starts a standalone node of any build on a new database.
+func startProgram(b *testing.B, program string) system {
+	server := pgtest.Start(b)
+	node := harness.LaunchCommand(b, exec.Command(program, append(harness.ServeArgs(), "--database-url", server.URL)...))
+	return system{[]*harness.Process{node}, []storeServer{server}}
+}
+
+// alternate runs one round on two new systems, kills them, and returns the CPU time per request of each in µs.
+func alternate(b *testing.B, do call, first, second system) (perRequest [2]float64) {
+	systems := [2]system{first, second}
 	var loads [2]load
-	for i, program := range programs {
-		server := pgtest.Start(b)
-		node := harness.LaunchCommand(b, exec.Command(program, append(harness.ServeArgs(), "--database-url", server.URL)...))
-		systems[i] = system{[]*harness.Process{node}, []storeServer{server}}
-		loads[i] = load{tb: b, targets: targetsOf(node)}
+	for i, s := range systems {
+		loads[i] = load{tb: b, targets: targetsOf(s.nodes...)}
 		loads[i].prepare(benchCarts)
 	}
 	takeTurns := func() (completed [2]int64) {
 		for range turnsPerRound {
-			for i := range programs {
-				completed[i] += loads[i].closedLoop(keyedMix, time.Second).completed
+			for i := range systems {
+				completed[i] += loads[i].closedLoop(do, time.Second).completed
 			}
 		}
 		return completed
 	}
 	cpuSeconds := func() (seconds [2]float64) {
-		for i := range programs {
+		for i := range systems {
 			nodes, stores := systems[i].cpu(b)
 			seconds[i] = nodes + stores
 		}
@@ -64,7 +68,7 @@ func alternateMix(b *testing.B, programs [2]string) (perRequest [2]float64) {
 	before := cpuSeconds()
 	completed := takeTurns()
 	after := cpuSeconds()
-	for i := range programs {
+	for i := range systems {
 		perRequest[i] = (after[i] - before[i]) * 1e6 / float64(completed[i])
 		systems[i].kill(b)
 	}

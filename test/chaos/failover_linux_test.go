@@ -59,7 +59,7 @@ func failOverAfterRestarts(c *cluster) {
 func (r *region) promote() {
 	r.t.Helper()
 	r.server.Kill(r.t)
-	r.t.Logf("the standby is %v behind", time.Since(r.cluster.faultStart).Round(time.Second))
+	r.t.Logf("the standby has been cut off for %v", time.Since(r.cluster.faultStart).Round(time.Second))
 	r.standby.server.Promote(r.t)
 	r.server = r.standby.server
 	if r.standby.host.heal() == 0 {

@@ -39,6 +39,8 @@ type nemesis struct {
 	pooled bool
 	// standby gives the database a standby, and the cluster more carts than fit in the nodes' memory.
 	standby bool
+	// zones puts the nodes in three zones with --durability zones=2, and gives the database a synchronous standby.
+	zones bool
 	// localStores gives each node its own SQLite file instead of a shared database.
 	localStores bool
 	replicas    int  // owners per cart; 0 means the default
@@ -68,6 +70,8 @@ var nemeses = []nemesis{
 	{name: "rolling-restart-tls", fault: rollingRestart, minAvailability: 100_000, tls: true},
 	{name: "owner-paused", nodes: 5, localStores: true, replicas: 2, fault: pauseNode, minAvailability: threeNines, fullRate: true},
 	{name: "slow-disk", nodes: 2, localStores: true, fault: slowDisk, minAvailability: threeNines, requiredTool: "strace"},
+	{name: "zone-lost", nodes: 12, zones: true, fault: loseZone},
+	{name: "zone-lost-with-primary", nodes: 12, zones: true, fault: loseZoneWithPrimary},
 	{name: "clock-ahead", clocks: true, fault: clockAhead, minAvailability: threeNines},
 	{name: "clock-back", clocks: true, ahead: time.Hour, fault: clockBack, minAvailability: threeNines},
 	{name: "regions-cut", regions: 2, fault: cutRegions, minAvailability: threeNines},

@@ -69,7 +69,7 @@ func (n *node) start() {
 	args := []string{
 		"serve", "--dev",
 		"--listen", on(apiPort), "--admin-listen", on(adminPort), "--gossip-listen", on(gossipPort), "--link-listen", on(linkPort),
-		"--cluster-key-file", c.key, "--zone", n.name, "--join", strings.Join(others, ","),
+		"--cluster-key-file", c.key, "--zone", n.zone(), "--join", strings.Join(others, ","),
 	}
 	if drain := c.duration / 2; drain < 5*time.Second { // the default would make up most of a short run
 		args = append(args, "--drain-time", max(drain, 2*time.Second).String())
@@ -81,6 +81,9 @@ func (n *node) start() {
 	}
 	if c.nemesis.standby {
 		args = append(args, "--memory", minMemory)
+	}
+	if c.nemesis.zones {
+		args = append(args, "--durability", "zones=2")
 	}
 	if c.nemesis.replicas > 0 {
 		args = append(args, "--replicas", strconv.Itoa(c.nemesis.replicas))
@@ -140,6 +143,11 @@ func (n *node) kill() {
 func (n *node) terminate() {
 	n.t.Helper()
 	n.signal(syscall.SIGTERM)
+	n.awaitCleanExit()
+}
+
+func (n *node) awaitCleanExit() {
+	n.t.Helper()
 	n.region.cluster.await(n.name+" has stopped", n.hasExited)
 	if code := n.cmd.ProcessState.ExitCode(); code != 0 {
 		n.t.Errorf("%s: exit code %d after SIGTERM, want 0", n.name, code)

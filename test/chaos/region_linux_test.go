@@ -60,8 +60,11 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 		Dir: filepath.Join(home, r.host.name), Data: p.emptyDatabase, Log: r.serverLog(),
 		Namespace: r.host.namespace, Address: r.host.address.String(),
 	})
-	if n.standby {
+	if n.standby || n.zones {
 		r.addStandby(net)
+	}
+	if n.zones {
+		r.makeStandbySynchronous()
 	}
 	if n.pooled {
 		r.setUpPooler()

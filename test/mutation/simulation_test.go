@@ -72,12 +72,12 @@ type simulation struct {
 }
 
 var simulations = []simulation{
-	{"TestSimulation", "LOG=all REGIONS=1", slices.Concat(bugs, logBugs)},
+	{"TestSimulation", "LOG=all REGIONS=1", slices.Concat(bugs, logBugs, zoneBugs)},
 	{"TestSimulation", "LOG=all REGIONS=2", slices.Concat(bugsBetweenRegions, pullBugs)},
 	{"TestCustomers", "LOG=all REGIONS=2", slices.Concat(customerBugs, queueBugs)},
 	{"TestSimulation", "LOG=none REGIONS=1", indexBugs},
 	{"TestSimulation", "LOG=none REGIONS=2", indexBugsBetweenRegions},
-	{"TestSimulation", "LOG=all FILES=1", localStoreBugs},
+	{"TestSimulation", "LOG=all FILES=1", slices.Concat(localStoreBugs, drainBugs)},
 }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)

@@ -275,7 +275,7 @@ func (s *session) shop() {
 		case n < 330:
 			s.try(&request{kind: toRead})
 		case n < 330+w.plan.erasures:
-			s.try(&request{kind: toErase, want: w.drawRegionsWanted()})
+			s.try(&request{kind: toErase, want: w.drawDurability(store.Default)})
 		default:
 			s.write()
 		}
@@ -285,7 +285,7 @@ func (s *session) shop() {
 // create makes one attempt to create the session's cart, and pauses if it fails.
 func (s *session) create() {
 	w := s.world
-	q := &request{kind: toCreate, session: s.name, want: w.drawRegionsWanted()}
+	q := &request{kind: toCreate, session: s.name, want: w.drawDurability(store.Default)}
 	if w.rand.IntN(2) == 0 {
 		q.steps = []command{{add, w.line(), 1 + w.rand.Int64N(5)}}
 		for w.plan.large && len(q.steps) < 100 {
@@ -316,7 +316,7 @@ func (s *session) write() {
 	if w.rand.IntN(12) == 0 && w.plan.shared {
 		q.want = store.Database
 	}
-	q.want |= w.drawRegionsWanted()
+	q.want = w.drawDurability(q.want)
 	if w.rand.IntN(30) == 0 {
 		q.ifMatch = []uint64{rules.Version(&crdt.State{VV: s.seen})}
 	}

@@ -48,6 +48,7 @@ func (q *request) written(state *rules.State) (e extent) {
 // confirmed checks a write that was acknowledged. losses is the value of world.losses when the request arrived.
 func (c *checker) confirmed(n *node, q *request, written extent, reached store.Reached, losses int) {
 	w, s := c.world, q.subject
+	c.inTwoZones(n, q, written, losses)
 	if q.want.Regions() == 0 {
 		return
 	}

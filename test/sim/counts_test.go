@@ -19,6 +19,7 @@ var requiredCounts = []string{
 	"regions cut off", "regions cut one way", "stranded", "regions lost", "databases wiped", "elections", "remote links",
 	"crossings", "relayed", "crossings dropped", "repairs between regions", "held remotely",
 	"writes confirmed by regions", "failovers", "carts lost in failovers", "carts only retained", "rolling restarts",
+	"zones cut off", "writes in two zones", "drains with local stores", "replacements of all",
 	"commits out of order", "log gaps", "logs rewound", "deploys", "deploys finished", "silent writes",
 	"leaps", "wrong starts", "clocks set back", "clocks set ahead", "drifts", "purges",
 	"links", "frames", "lost", "duplicated", "reordered",

@@ -1,5 +1,5 @@
 // Package sim is a deterministic simulation of one to three regions, and consists only of tests. It runs the production
-// [cartd/cart.Service] and [cartd/gossip/replication.Core] of up to twelve nodes on one thread, with seeded randomness.
+// [cartd/cart.Service] and [cartd/gossip/replication.Core] of many nodes on one thread, with seeded randomness.
 // It loses messages, kills and restarts nodes and regions, and checks the design's invariants throughout.
 //
 // # Phases of a run
@@ -14,7 +14,9 @@
 //     resets, crashes that lose memory, drains and database outages. Some outages include a rolling restart of all
 //     processes.
 //   - In a third of the runs, nodes join, up to a total of nine, warm up, and later leave or lose their machine
-//     permanently. A cart has three owners, so this moves slots.
+//     permanently. A cart has three owners, so this moves slots. Some of these runs replace all nodes at once. The local
+//     store of a node that has stopped cleanly may be deleted.
+//   - In a sixth of the runs, the nodes are in three zones, most writes ask for zones=2, and zones are cut off.
 //   - With several regions, regions are also cut off from each other in one or both directions. A region may lose its
 //     database and its internal network at once, so that other regions must hold the writes that its bridges accept.
 //     All nodes of a region may die at once, and its database may be wiped, provided that no event that clients have
@@ -79,6 +81,7 @@
 //   - purged: no store purges a cart that a session has seen, since no run lasts as long as a cart's lifetime.
 //   - came-back: commits that a database loses in a rollback or failover are saved again.
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
+//   - zones: a write acknowledged with zones=2, and its causal predecessors, are held outside its author's zone.
 //   - recovery: a wiped region that can reach the others recovers their stored carts before any of its nodes is active.
 //   - unsaved: a process that becomes active during a database outage holds the unsaved changes of its active peers.
 //   - left-over: a non-owner eventually releases all its data of a cart.
@@ -112,10 +115,11 @@
 //	SEED=17              run one seed; with -v, print its whole trace
 //	SEED=random          start at a new seed instead of 1
 //	REGIONS=2            use at least that many regions; 1 means exactly one
+//	NODES=30             use one region that starts with that many nodes
 //	FILES=1              use one region in which each node has a local store
 //	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch;
 //	                     all also rules out local stores, unless FILES is set
 //	FAULT='restart all'  inject that fault often: a name in faults, or resize, large carts, start off, purge,
-//	                     fail over, regions=2, silent writes, scale in, long outage, low memory or boot long ago;
-//	                     commas combine them
+//	                     fail over, regions=2, silent writes, scale in, long outage, low memory, boot long ago,
+//	                     zones=2 or replace all; commas combine them
 package sim

@@ -65,6 +65,9 @@ func (w *world) injectFault() {
 	if w.plan.clocks {
 		all = slices.Concat(all, faultsOfClocks)
 	}
+	if w.plan.twoZones {
+		all = slices.Concat(all, faultsOfZones)
+	}
 	if w.plan.lag > 0 {
 		all = slices.Concat(all, faultsOfStandbys)
 	}
@@ -130,7 +133,7 @@ func (r *region) resize() {
 		case grows && len(out) > 0:
 			w.count["joins"]++
 			w.boot(out[w.rand.IntN(len(out))])
-		case !grows && len(in) > 0 && w.plan.shared:
+		case !grows && len(in) > 0 && w.mayStop(in[0]):
 			m := in[w.rand.IntN(len(in))]
 			m.used = false
 			w.startFault(func(*world) { w.leave(m) })
@@ -150,7 +153,7 @@ func (r *region) scaleIn() {
 	w.sleepBetween(2*time.Second, 4*time.Second)
 	for _, m := range r.machines {
 		running := m.used && !m.process.dead && !m.process.leaving
-		if running && w.plan.shared && w.removable(m) && w.check.cameBack() {
+		if running && w.mayStop(m) && w.removable(m) && w.check.cameBack() {
 			m.used = false
 			w.startFault(func(*world) { w.leave(m) })
 			w.sleepBetween(0, 100*time.Millisecond)
@@ -356,7 +359,7 @@ func (w *world) crash() {
 // drainOne gracefully stops a random process and starts a replacement.
 func (w *world) drainOne() {
 	n := w.anyNode()
-	if n == nil || !n.region().complete() || !w.plan.shared || !w.check.cameBack() {
+	if n == nil || !n.region().complete() || !w.mayStop(n.machine) || !w.check.cameBack() {
 		return
 	}
 	w.stop(n)

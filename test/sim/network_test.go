@@ -24,7 +24,7 @@ type network struct {
 
 const (
 	maxNodes    = 9  // largest size of a single region
-	maxMachines = 12 // largest total across all regions
+	maxMachines = 64 // largest total across all regions, which only NODES comes near
 )
 
 // end is one endpoint of a link.

@@ -142,6 +142,7 @@ func (w *world) boot(m *machine) {
 		Self: n.member, Carts: c, Log: logCarts, Replicas: w.plan.replicas, Tolerate: w.plan.tolerate, Now: n.elapsed, Wall: m.wall, Logger: slog.New(slog.DiscardHandler),
 		Rand:  rand.New(rand.NewPCG(w.rand.Uint64(), w.rand.Uint64())),
 		Spawn: n.spawn, Wake: n.wake, MaxOutbox: w.plan.outbox, ExpectsRegions: w.customers != nil && len(w.regions) > 1,
+		LocalStore: m.file != nil,
 	})
 	db := m.region.database
 	if m.file != nil {
@@ -361,7 +362,7 @@ func (n *node) drain() {
 	w.count["drains"]++
 	ctx, cancel := context.WithCancel(n.running)
 	deadline := w.after(flushTimeout, cancel)
-	err := n.service.Flush(ctx)
+	err := n.flush(ctx)
 	deadline.stopped = true
 	cancel()
 	if n.dead {
@@ -371,10 +372,14 @@ func (n *node) drain() {
 	if errors.Is(err, cart.ErrLeft) {
 		w.count["handovers"]++
 	}
+	if errors.Is(err, cart.ErrNotHandedOver) {
+		w.fail("liveness", "%s did not hand over its carts within %v", n.name(), flushTimeout)
+	}
 	n.sayGoodbye()
 	w.sleep(time.Duration(w.rand.IntN(int(200*time.Millisecond))), nil) // peers keep sending until they learn of the departure
 	if !n.dead {
 		n.exit()
+		n.discardStore()
 	}
 }
 

@@ -37,6 +37,12 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
+func TestLargeRegion(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Setenv("NODES", "30")
+	simulate(t, testutil.Size[uint64](2, 20), func(*world) {})
+}
+
 // Some run must replace a crashed process while a survivor is still the only holder of a write. That is too rare to
 // expect in any 200 seeds, so this test searches for it.
 func TestSomeRunHasAReplacement(t *testing.T) {
@@ -92,7 +98,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./test/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
 	}
 	t.Logf("%d seeds in %v, slowest convergence %v: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
-	unrestricted := number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 && os.Getenv("LOG") == ""
+	unrestricted := number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 && os.Getenv("LOG") == "" && number(t, "NODES", 0) == 0
 	return sum, seeds >= usual && failed == 0 && unrestricted && testutil.DefaultSeeds()
 }
 

@@ -83,6 +83,7 @@ type plan struct {
 
 	lag      time.Duration // --database-lag; 0 if the databases have no standbys
 	confirms bool          // writes ask for regions=2 or regions=all
+	twoZones bool          // writes ask for zones=2
 
 	logs       logUse
 	auditRate  int  // negative if the audit is off
@@ -115,7 +116,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	several, minRegions, files := oneIn(3), int(number(t, "REGIONS", 0)), number(t, "FILES", 0) > 0 || w.often.has(faultLongAgo)
 	needsLog := logUse(os.Getenv("LOG")) == logAll // local stores have none
 	p.shared = (p.shared || needsLog) && !files
-	if minRegions > 1 || several && minRegions == 0 && !files {
+	if minRegions > 1 || several && minRegions == 0 && !files && number(t, "NODES", 0) == 0 {
 		w.drawRegions(max(minRegions, 2+w.rand.IntN(maxRegions-1)))
 	} else {
 		w.drawRegion()
@@ -136,7 +137,8 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	p.large = p.memory == 1<<30 && p.outbox == 0 && (w.often.has(oftenLarge) || oneIn(6))
 	p.contextSize = []int{0, 72, 0, 108}[seed%4]
 	unsure, stale := oneIn(3), oneIn(3)
-	zones := oneIn(3)
+	zones := oneIn(3) || w.often.has(oftenZones)
+	p.twoZones = zones && (seed%2 == 0 || w.often.has(oftenZones))
 	for _, r := range w.regions {
 		if unsure {
 			r.database.lostAckRate = 0.1
@@ -193,6 +195,15 @@ func (w *world) drawRegion() {
 	}
 	if nodes == 5 && w.rand.IntN(2) == 0 {
 		w.plan.tolerate = 2
+	}
+	if wanted := int(number(w.t, "NODES", 0)); wanted > 0 {
+		nodes, maxSize = wanted, wanted+maxSize-nodes
+	}
+	if w.often.has(oftenReplace) {
+		maxSize = 2 * nodes
+	}
+	if maxSize > maxMachines {
+		w.t.Fatalf("NODES is too large: this run needs %d machines, and the limit is %d", maxSize, maxMachines)
 	}
 	w.addRegion(nodes, maxSize)
 }
@@ -256,6 +267,7 @@ func (w *world) direct() {
 	if w.often.has(oftenBootLongAgo) {
 		w.startFault((*world).bootLongAgo)
 	}
+	replaces := w.seed%4 == 3 || w.often.has(oftenReplace)
 	for _, r := range w.regions {
 		for _, m := range r.machines[:r.nodes] {
 			w.boot(m)
@@ -264,6 +276,8 @@ func (w *world) direct() {
 		switch {
 		case w.often.has(oftenScaleIn):
 			w.startFault(func(*world) { r.scaleIn() })
+		case r.maxSize >= 2*r.nodes && replaces:
+			w.startFault(func(*world) { r.replaceAll() })
 		case r.maxSize > r.nodes:
 			w.startFault(func(*world) { r.resize() })
 		}
