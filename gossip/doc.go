@@ -15,6 +15,9 @@
 // Because gossip can be replayed, an announced process becomes a member only after it has proved that it is alive now.
 // Seeds and lost members are rejoined on the schedule of [Rejoin], so that partitions heal.
 //
+// Two processes with an [Options.Database] first compare their databases, over a connection to the link port. Package
+// samedb has the rules by which they admit or refuse each other.
+//
 // # Links
 //
 // Each pair of peers shares one mutual TLS connection, which the peer with the smaller start id dials. Both sides prove

@@ -48,23 +48,23 @@ func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, 
 }
 
 // serveAccepted authenticates an incoming connection. Depending on the negotiated protocol, it then runs a link on the
-// connection or passes it to serveRequests.
-func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, serveRequests func(authConn) error) {
+// connection or passes it to serveOther.
+func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, serveOther func(authConn) error) {
 	defer func() { _ = raw.Close() }()
 	id := ls.credentials()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn, err := id.handshake(ctx, tls.Server(raw, id.server()))
-	forRequests := err == nil && conn.protocol == requestProtocol
+	isOther := err == nil && conn.protocol != linkProtocol
 	var in handshakeResult
-	if err == nil && !forRequests {
+	if err == nil && !isOther {
 		in, err = ls.exchangeHellos(conn, ours)
 	}
 	if !ls.halfOpen.remove(raw) {
 		return // evicted: already closed and counted
 	}
-	if forRequests {
+	if isOther {
 		defer stop()
-		if err := serveRequests(conn); err != nil && ctx.Err() == nil {
+		if err := serveOther(conn); err != nil && ctx.Err() == nil {
 			ls.reject(raw, err)
 		}
 		return
@@ -113,8 +113,8 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 	return in, conn.SetDeadline(time.Time{})
 }
 
-// reject classifies and counts a failed connection. It ignores expected failures: shutdown, a key removal, and
-// disagreement about which nodes are bridges.
+// reject classifies and counts a failed connection. It ignores expected failures: shutdown, a key removal, a refusal
+// that admission has logged, and disagreement about which nodes are bridges.
 func (ls *links) reject(conn net.Conn, err error) {
 	if errors.Is(err, errBridge) {
 		return
@@ -133,7 +133,7 @@ func (ls *links) reject(conn net.Conn, err error) {
 		why = linkStranger
 	case errors.Is(err, errTooManyConns):
 		why = linkCrowd
-	case errors.Is(err, errStopped), errors.Is(err, errKeyRemoved):
+	case errors.Is(err, errStopped), errors.Is(err, errKeyRemoved), errors.Is(err, errDatabase):
 		return
 	case errors.Is(err, errIdentity):
 		why = linkIdentity

@@ -49,8 +49,9 @@ var (
 
 // ALPN protocols (RFC 7301), which select the purpose of a connection to the link port.
 const (
-	linkProtocol    = "cartd-link/1"   // hellos, then frames
-	requestProtocol = "cartd-http/1.1" // HTTP/1.1, or HTTP/2 with prior knowledge (RFC 9113, 3.3)
+	linkProtocol    = "cartd-link/1"     // hellos, then frames
+	requestProtocol = "cartd-http/1.1"   // HTTP/1.1, or HTTP/2 with prior knowledge (RFC 9113, 3.3)
+	compareProtocol = "cartd-database/1" // hellos, then the messages of package samedb
 )
 
 var (
@@ -118,7 +119,7 @@ func (a authority) issue(start uint64) (tls.Certificate, error) {
 
 // server returns the TLS configuration for accepted connections.
 func (id *credentials) server() *tls.Config {
-	c := id.config(linkProtocol, requestProtocol)
+	c := id.config(linkProtocol, requestProtocol, compareProtocol)
 	c.ClientAuth = tls.RequireAndVerifyClientCert
 	c.ClientCAs = id.pool
 	c.SessionTicketsDisabled = true

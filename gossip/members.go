@@ -34,6 +34,7 @@ type members struct {
 	changed    chan struct{} // signaled when this process or another member may have changed
 	gate       *gate
 	ring       *memberlist.Keyring
+	admission  *admission // nil in the WAN pool, and without a shared database
 
 	transport *transport // nil before open
 
@@ -224,12 +225,17 @@ func (m *members) all() (self replication.Member, others []replication.Member) {
 
 // find returns the pool's record of a process that has sent a hello, or other itself if there is no record. The hello
 // proves that the process is alive, so a candidate is promoted to a member. find returns errConflict if the hello
-// contradicts a known member.
+// contradicts a known member, and errDatabase if the process has been refused.
 func (m *members) find(other replication.Member) (replication.Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.conflictLocked(other); err != nil {
 		return replication.Member{}, err
+	}
+	if m.admission != nil {
+		if err := m.admission.checkRefused(other.Start); err != nil {
+			return replication.Member{}, err
+		}
 	}
 	m.promoteLocked(other.Name)
 	known, found := m.others[other.Name]

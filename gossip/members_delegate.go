@@ -18,6 +18,9 @@ import (
 func (m *members) NodeMeta(int) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.admission != nil {
+		return encodeMetadataWithRoles(m.self, roleCompares)
+	}
 	return encodeMetadata(m.self)
 }
 
@@ -34,7 +37,7 @@ func (m *members) LocalState(bool) []byte { return nil }
 func (m *members) MergeRemoteState([]byte, bool) {}
 
 // NotifyAlive implements [memberlist.AliveDelegate]. It rejects a node with invalid metadata, the wrong region or a
-// duplicate start id. memberlist also calls it for this process.
+// duplicate start id, and one that has not been admitted. memberlist also calls it for this process.
 func (m *members) NotifyAlive(n *memberlist.Node) error {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
 	if err != nil {
@@ -50,8 +53,12 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 	}
 	if err = m.conflictLocked(other); err != nil {
 		m.rejections.add(gossipConflict, n.Address(), err)
+		return err
 	}
-	return err
+	if m.admission != nil {
+		return m.admission.checkAnnouncement(n)
+	}
+	return nil
 }
 
 // NotifyConflict implements [memberlist.ConflictDelegate]. It counts a process that claims the name of another.
@@ -126,6 +133,9 @@ func (l gossipLog) Write(line []byte) (int, error) {
 		}
 	}
 	text = bytes.TrimPrefix(text, []byte("memberlist: "))
+	if bytes.Contains(text, []byte(errDatabase.Error())) || bytes.Contains(text, []byte(errNotCompared.Error())) {
+		level = slog.LevelDebug // admission logs each refusal once
+	}
 	l.logger.Log(context.Background(), level, "gossip: memberlist", "said", string(text))
 	return len(line), nil
 }

@@ -31,18 +31,19 @@ func (m *members) join(ctx context.Context, addr string) {
 		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry; if this persists, check DNS, --join and --join-wan",
 			"addr", addr, "error", err)
 	}
+	isSeed := slices.Contains(m.o.Join, addr)
 	attempts := make(map[string]joinResult, len(resolved))
 	for _, r := range resolved {
-		attempts[r.String()] = m.joinAt(r.String())
+		attempts[r.String()] = m.joinAt(r.String(), isSeed)
 	}
-	if slices.Contains(m.o.Join, addr) {
+	if isSeed {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.seeds[addr] = attempts
 	}
 }
 
-func (m *members) joinAt(addr string) joinResult {
+func (m *members) joinAt(addr string, isSeed bool) joinResult {
 	m.mu.Lock()
 	missing, list := m.rejoin.Missing(addr), m.list
 	m.mu.Unlock()
@@ -59,11 +60,22 @@ func (m *members) joinAt(addr string) joinResult {
 	case err == nil:
 		return joinSucceeded
 	case strings.Contains(err.Error(), errKeyRejected.Error()): // memberlist does not wrap errors, so only the text survives
-		m.o.Logger.Warn("gossip: another node rejected this node's cluster key; give all nodes the same keys", "by", addr)
+		if isSeed {
+			m.o.Logger.Warn("gossip: another node rejected this node's cluster key; "+
+				"if it belongs to this installation, give both nodes the same keys; otherwise correct --join or --join-wan", "by", addr)
+		} else {
+			m.o.Logger.Warn("gossip: another node rejected this node's cluster key; "+
+				"it has a former member's address and may belong to another installation, which must keep its own key", "by", addr)
+		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.rejoin.stopQuickRetries(addr) // this is no partition, and each retry would log the warning again
 		return joinKeyRejected
+	case m.admission != nil && strings.Contains(err.Error(), errDatabase.Error()):
+		m.forgetLost(addr)
+		if isSeed {
+			m.admission.markSeeds(err)
+		}
 	}
 	m.o.Logger.Debug("gossip: join failed; will retry", "addr", addr, "error", err)
 	return joinFailed

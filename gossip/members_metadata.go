@@ -27,11 +27,17 @@ const (
 	minMetadataFields = 8 // the format before key fingerprints, roles and the WAN address were added
 )
 
-// roleBridge is the bit in the roles field that marks a bridge.
-const roleBridge = 1
+// The bits of the roles field.
+const (
+	roleBridge   = 1
+	roleCompares = 2 // the process has a shared database, and accepts compareProtocol
+)
 
 // encodeMetadata encodes m for memberlist. It omits the name and gossip address, which memberlist carries itself.
-func encodeMetadata(m replication.Member) []byte {
+func encodeMetadata(m replication.Member) []byte { return encodeMetadataWithRoles(m, 0) }
+
+// encodeMetadataWithRoles is like encodeMetadata, but adds roles for which m has no field.
+func encodeMetadataWithRoles(m replication.Member, roles uint64) []byte {
 	b := pack.AppendArray(nil, metadataFields)
 	b = pack.AppendUint(b, m.Start)
 	b = pack.AppendString(b, m.Region)
@@ -46,7 +52,6 @@ func encodeMetadata(m replication.Member) []byte {
 		prints = append(prints, f[:]...)
 	}
 	b = pack.AppendBytes(b, prints)
-	var roles uint64
 	if m.Bridge {
 		roles |= roleBridge
 	}
@@ -67,8 +72,14 @@ func appendAddr(b []byte, addr string) []byte {
 // decodeMetadata decodes and validates the metadata b of the member with the given name and gossip address. It ignores
 // fields added by later versions.
 func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, error) {
+	m, _, err := decodeMetadataWithRoles(name, gossipAddr, b)
+	return m, err
+}
+
+// decodeMetadataWithRoles is like decodeMetadata, but also returns the roles field.
+func decodeMetadataWithRoles(name, gossipAddr string, b []byte) (_ replication.Member, roles uint64, _ error) {
 	if len(b) > maxMetadata {
-		return replication.Member{}, fmt.Errorf("%w: metadata too long (%d bytes)", replication.ErrMalformed, len(b))
+		return replication.Member{}, 0, fmt.Errorf("%w: metadata too long (%d bytes)", replication.ErrMalformed, len(b))
 	}
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
@@ -91,14 +102,14 @@ func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, erro
 		m.Keys = readFingerprints(&r)
 	}
 	if fields >= metadataFields {
-		roles := r.Uint() // later versions may set more bits
+		roles = r.Uint() // later versions may set more bits
 		m.Bridge = roles&roleBridge != 0
 		m.WANAddr = readAddr(&r, maxWANAddr)
 	}
 	if r.Err() != nil {
-		return replication.Member{}, r.Err()
+		return replication.Member{}, 0, r.Err()
 	}
-	return m, checkMember(m)
+	return m, roles, checkMember(m)
 }
 
 // readAddr reads a binary address of at most limit bytes. It returns "" if the address is empty or invalid.

@@ -58,8 +58,14 @@ type rival struct {
 }
 
 // NotifyMerge implements [memberlist.MergeDelegate]. It notes if the other side of a join is a rival. Rejecting those
-// processes is left to NotifyAlive. memberlist holds no lock during this call.
+// processes is left to NotifyAlive. It cancels a join with nodes that use another database. memberlist holds
+// no lock during this call.
 func (m *members) NotifyMerge(nodes []*memberlist.Node) error {
+	if m.admission != nil {
+		if err := m.admission.checkJoin(nodes); err != nil {
+			return err
+		}
+	}
 	var theirs []replication.Member
 	for _, n := range nodes {
 		if other, err := decodeMetadata(n.Name, n.Address(), n.Meta); err == nil && n.State == memberlist.StateAlive {

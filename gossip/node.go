@@ -65,6 +65,9 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	n.run, n.cancel = context.WithCancel(context.Background())
+	if o.Database != nil {
+		n.members.admission = newAdmission(n)
+	}
 	n.jobs = newJobs(n.run)
 	n.core = replication.NewCore(replication.CoreOptions{
 		Self:     o.Member,
@@ -150,6 +153,9 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	n.running.Go(func() { n.accept(n.run) })
 	n.running.Go(func() { n.watchMembers(n.run) })
 	n.running.Go(func() { n.tick(n.run) })
+	if a := n.members.admission; a != nil {
+		n.running.Go(a.run)
+	}
 	if n.wan != nil {
 		n.running.Go(func() { n.wan.watchMembers(n.run) })
 	}
@@ -191,12 +197,23 @@ func (n *Node) find(other replication.Member) (replication.Member, error) {
 	return n.wan.pool.find(other)
 }
 
-// accept serves the link port, which receives both links and request connections.
+// accept serves the link port, which receives links, request connections and comparisons of databases.
 func (n *Node) accept(ctx context.Context) {
 	acceptAll(ctx, n.listener, func(conn net.Conn) {
 		n.links.halfOpen.add(conn)
-		n.running.Go(func() { n.links.serveAccepted(ctx, conn, n.hello(), n.serveRequests) })
+		n.running.Go(func() { n.links.serveAccepted(ctx, conn, n.hello(), n.serveOther) })
 	})
+}
+
+// serveOther serves an authenticated connection that is not a link.
+func (n *Node) serveOther(conn authConn) error {
+	if conn.protocol == requestProtocol {
+		return n.serveRequests(conn)
+	}
+	if a := n.members.admission; a != nil {
+		_ = a.compare(conn) // the dialing side logs a failure and retries
+	}
+	return nil
 }
 
 // serveRequests passes a request connection to the request listener and blocks until the connection is closed. It

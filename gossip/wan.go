@@ -63,7 +63,8 @@ func (w *wan) watchMembers(ctx context.Context) {
 		if again > 0 {
 			ends = time.After(again)
 		}
-		w.setBridge(ctx, bridge)
+		refused := w.node.Databases().RefusedBy != "" // it would elect itself, and speak for a region that it is not part of
+		w.setBridge(ctx, bridge && !refused)
 		split = w.watchForSplit(others)
 	}
 }

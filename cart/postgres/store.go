@@ -80,6 +80,8 @@ type Store struct {
 	loads   loadQueue
 	reaper  *reaper
 
+	probeTurn chan struct{} // semaphore of withProbes
+
 	breaker      *breaker
 	lastResponse atomic.Int64 // when the database last responded, in Unix nanoseconds
 	incarnation  atomic.Int64 // of the database behind the latest connection; 0 if unknown
@@ -132,6 +134,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	}
 	s := &Store{
 		fragmented: make(chan rules.ID, maxFoldSoon),
+		probeTurn:  make(chan struct{}, 1),
 		opts:       opts,
 		log:        opts.Logger,
 		source:     src,

@@ -41,7 +41,8 @@ var sameLedger = agreement{
 		return fmt.Sprintf("the nodes use different ledgers: %.8s here, %.8s at %s", own, other, otherNode)
 	},
 	logBlocked: func(log *slog.Logger, conflict string) {
-		log.Error("not opening or completing checkouts; give all nodes the same --ledger-url", "why", conflict)
+		log.Error("not opening or completing checkouts; give all nodes the same --ledger-url, "+
+			"unless the other node belongs to another installation: then stop it, and give that installation its own cluster key", "why", conflict)
 	},
 	logAgreed:      func(log *slog.Logger, own string) { log.Info("all nodes have the same ledger again", "ledger", own) },
 	errConflict:    errors.New("the nodes use different ledgers"),

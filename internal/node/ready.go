@@ -50,7 +50,10 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	if n.joining.Load() {
 		fail("joining", "catching up with the store and peers")
 		if by := n.region.RefusedBy(); len(by) > 0 {
-			fail("joining", fmt.Sprintf("the cluster key was rejected by %s; give this node the same keys as the other nodes", by[0]))
+			fail("joining", fmt.Sprintf("the cluster key was rejected by %s; give this node the keys of its installation, or correct --join", by[0]))
+		}
+		if reason := n.databaseRefusal(); reason != "" {
+			fail("joining", reason)
 		}
 	}
 	if region, at := n.region.RegionConflict(); region != "" {
@@ -114,7 +117,12 @@ func (n *Node) join(ctx context.Context) {
 	ticker := time.NewTicker(joinTick)
 	defer ticker.Stop()
 	began := time.Now()
-	for !n.mayBeActive(time.Since(began)) {
+	for {
+		if n.awaitsAdmission() {
+			began = time.Now() // the node cannot catch up before it is admitted
+		} else if n.mayBeActive(time.Since(began)) {
+			break
+		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

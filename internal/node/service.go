@@ -130,6 +130,7 @@ func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 		Carts:         carts,
 		Log:           log,
 		LocalStore:    n.config.DatabaseURL == "",
+		Database:      n.sharedDatabase(),
 		Network:       n.network(),
 		Logger:        n.log,
 	}

@@ -50,6 +50,7 @@ func (n *Node) Status() *status.Document {
 		for i, l := range region.Core.Links {
 			doc.Links[i].Covered = n.region.Core().Covered(l.Start)
 		}
+		fillDatabases(doc, n.region.Databases())
 		fillLags(doc, carts.Abroad)
 		fillPulls(doc, n.service.PullStatus())
 		doc.ChangeLog = n.changeLogStatus(doc)

@@ -33,6 +33,9 @@ type Document struct {
 	Zones      *Zones      `json:"zones,omitempty"`
 	Departures []Departure `json:"departures,omitempty"`
 
+	OtherDatabases     []OtherDatabase `json:"other_databases,omitempty"`
+	DatabaseUncompared string          `json:"database_uncompared,omitempty"` // why this node's database failed in the latest comparison
+
 	Wire     uint64   `json:"wire,omitempty"`     // highest wire version that all nodes of all regions support
 	Outdated []string `json:"outdated,omitempty"` // nodes with a lower wire version than this one, or their regions
 

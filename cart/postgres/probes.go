@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var errNoProbes = errors.New("the table cartd_probes is missing, or this role may not use it; " +
+	"run cartd migrate as the owner of the tables, and grant the same privileges as on carts")
+
+const (
+	selectProbesUsable = `SELECT coalesce(bool_and(has_table_privilege(to_regclass('cartd_probes')::oid, privilege)), FALSE)
+		FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege`
+
+	// insertProbe also deletes old probes. A probe need not be durable, so it waits for neither the disk nor a standby.
+	insertProbe = `WITH trimmed AS (
+			DELETE FROM cartd_probes WHERE value IN (
+				SELECT value FROM cartd_probes WHERE written_at < now() - INTERVAL '1 minute' FOR UPDATE SKIP LOCKED))
+		INSERT INTO cartd_probes (value, written_at)
+		SELECT $1::BIGINT, now() WHERE set_config('synchronous_commit', 'off', TRUE) IS NOT NULL
+		ON CONFLICT (value) DO NOTHING`
+
+	selectProbes = `SELECT EXISTS (SELECT FROM cartd_probes WHERE value = $1), EXISTS (SELECT FROM cartd_probes WHERE value = $2)`
+)
+
+// WriteProbe stores a value for at least a minute, unless the server crashes. Another node that finds the value with
+// [Store.FindProbes] uses the same database.
+func (s *Store) WriteProbe(ctx context.Context, value int64) error {
+	err := s.withProbes(ctx, func(ctx context.Context) error {
+		var usable bool // checked first, so that retries do not fill the server's log with errors
+		if err := s.queryProbes(ctx, []any{&usable}, selectProbesUsable); err != nil {
+			return err
+		}
+		if !usable {
+			return errNoProbes
+		}
+		_, err := s.writers.Exec(ctx, insertProbe, value)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("postgres: write a probe: %w", err)
+	}
+	return nil
+}
+
+// FindProbes reports which of two values [Store.WriteProbe] has stored, as of one snapshot.
+func (s *Store) FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOther bool, err error) {
+	err = s.withProbes(ctx, func(ctx context.Context) error {
+		return s.queryProbes(ctx, []any{&hasOwn, &hasOther}, selectProbes, own, other)
+	})
+	if err != nil {
+		return false, false, fmt.Errorf("postgres: find probes: %w", err)
+	}
+	return hasOwn, hasOther, nil
+}
+
+// queryProbes scans the only row of a query. Unlike QueryRow, it notices a pooler that leads to a standby.
+func (s *Store) queryProbes(ctx context.Context, into []any, query string, args ...any) error {
+	rows, err := s.writers.Query(ctx, query, args...)
+	if err != nil {
+		return err
+	}
+	_, err = pgx.ForEachRow(rows, into, func() error { return nil })
+	return err
+}
+
+// withProbes runs statements on the writer pool, which leads to the database that gets the commits. Calls take turns, so that
+// many peers cannot take all connections from the commits. Their failures never open the circuit breaker: a missing or locked
+// table of probes is no outage.
+func (s *Store) withProbes(ctx context.Context, run func(context.Context) error) error {
+	ctx, cancel := s.withTimeout(ctx)
+	defer cancel()
+	select {
+	case s.probeTurn <- struct{}{}:
+		defer func() { <-s.probeTurn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := s.Reachable(); err != nil {
+		return err
+	}
+	return retryIfBroken(ctx, s.writers, run)
+}

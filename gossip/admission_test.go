@@ -1,0 +1,227 @@
+package gossip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/gossip/replication"
+	"cartd/internal/base/samedb"
+	"cartd/internal/testutil"
+)
+
+// fakeDatabase holds probes.
+type fakeDatabase struct {
+	probes sync.Map
+	down   atomic.Bool
+}
+
+// databaseURL is a node's way to a database, which a test can redirect.
+type databaseURL struct{ atomic.Pointer[fakeDatabase] }
+
+func (u *databaseURL) WriteProbe(_ context.Context, value int64) error {
+	if u.Load().down.Load() {
+		return errors.New("connection refused")
+	}
+	u.Load().probes.Store(value, true)
+	return nil
+}
+
+func (u *databaseURL) FindProbes(_ context.Context, own, other int64) (hasOwn, hasOther bool, err error) {
+	_, hasOwn = u.Load().probes.Load(own)
+	_, hasOther = u.Load().probes.Load(other)
+	return hasOwn, hasOther, nil
+}
+
+func (n testNode) redirect(to *fakeDatabase) { n.o.Database.(*databaseURL).Store(to) }
+
+func (n testNode) isRefused() bool { return n.Databases().RefusedBy != "" }
+
+// twoDatabases is a network on which nodes use the right or the wrong database.
+type twoDatabases struct {
+	t            *testing.T
+	network      *memoryNetwork
+	right, wrong *fakeDatabase
+}
+
+func withTwoDatabases(t *testing.T, test func(*testing.T, twoDatabases)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
+		test(t, twoDatabases{t, newMemoryNetwork(), new(fakeDatabase), new(fakeDatabase)})
+	})
+}
+
+// options configures the node at 10.0.0.host. Without a database, it behaves like a node of an older release.
+func (w twoDatabases) options(host int, db *fakeDatabase, state replication.MemberState, seeds ...int) Options {
+	o := Options{Network: w.network.host(fmt.Sprint("10.0.0.", host)), Member: replication.Member{State: state}}
+	for _, seed := range seeds {
+		o.Join = append(o.Join, fmt.Sprintf("10.0.0.%d:7946", seed))
+	}
+	if db != nil {
+		url := new(databaseURL)
+		url.Store(db)
+		o.Database = url
+	}
+	return o
+}
+
+func (w twoDatabases) newcomer(host int, db *fakeDatabase, seeds ...int) testNode {
+	return start(w.t, w.options(host, db, replication.Joining, seeds...))
+}
+
+func (w twoDatabases) established(host int, db *fakeDatabase, seeds ...int) testNode {
+	n := start(w.t, w.options(host, db, replication.Active, seeds...))
+	testutil.Sleep(time.Second)
+	return n
+}
+
+// nextComparison is long enough for a comparison to be repeated, and for its result to take effect.
+const nextComparison = samedb.RetryEvery + 2*time.Second
+
+func TestAdmissionRefusesAnotherDatabase(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a, b := w.established(1, w.right), w.established(2, w.right, 1)
+		stray := w.newcomer(3, w.wrong, 1)
+		testutil.Sleep(time.Second)
+		expect(t, "refused", stray.isRefused(), true)
+		expect(t, "reported", len(a.Databases().Different), 1)
+
+		w.right.down.Store(true)
+		testutil.Sleep(2 * samedb.RefusalLasts)
+		expect(t, "refused during an outage", stray.isRefused(), true)
+		expect(t, "apart", linked(a, b) && linked(stray), true)
+
+		w.right.down.Store(false)
+		stray.redirect(w.right)
+		testutil.Sleep(nextComparison)
+		expect(t, "linked with the right database", linked(a, b, stray), true)
+		expect(t, "report", stray.Databases(), samedb.Report{})
+	})
+}
+
+func TestAdmissionAtAReusedAddress(t *testing.T) {
+	for name, end := range map[string]func(testNode) error{
+		"stopped": func(n testNode) error { return n.Stop(context.Background()) },
+		"killed":  testNode.Close,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+				a, b := w.established(1, w.right), w.established(2, w.right, 1)
+				_ = end(w.established(3, w.right, 1))
+				staging := w.newcomer(3, w.wrong, 9)
+				testutil.Sleep(time.Minute)
+				expect(t, "apart", linked(a, b) && linked(staging), true)
+				expect(t, "kept from serving by nodes that are not its seeds", staging.isRefused(), false)
+				staging.SetState(replication.Active)
+				testutil.Sleep(nextComparison)
+				expect(t, "differences", a.Databases().Different, []samedb.Difference{{Name: staging.Status().Self.Name, Unrelated: true}})
+
+				w.wrong.down.Store(true)
+				second := w.established(4, w.wrong, 3)
+				_ = staging.Stop(t.Context())
+				staging = w.established(3, w.wrong, 4)
+				testutil.Sleep(time.Minute)
+				expect(t, "apart after starts during an outage", linked(a, b) && linked(staging, second), true)
+				expect(t, "report", a.Databases(), samedb.Report{})
+			})
+		})
+	}
+}
+
+func TestAdmissionDuringAnOutageIsCheckedAgain(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		w.right.down.Store(true)
+		a, b, stray := w.established(1, w.right), w.established(2, w.right, 1), w.established(3, w.wrong, 1)
+		expect(t, "linked during the outage", linked(a, b, stray), true)
+		w.right.down.Store(false)
+		testutil.Sleep(nextComparison)
+		expect(t, "differences", []int{len(a.Databases().Different), len(stray.Databases().Different)}, []int{1, 2})
+		expect(t, "still linked", linked(a, b, stray), true)
+
+		healthy := w.newcomer(4, w.right, 3, 1)
+		testutil.Sleep(time.Second)
+		expect(t, "a node with the right database is refused", healthy.isRefused(), false)
+	})
+}
+
+func TestAdmissionOutlastsAPartitionWithTwoPrimaries(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a, b := w.established(1, w.right), w.established(2, w.right, 1)
+		w.network.cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
+		b.redirect(w.wrong)
+		testutil.Sleep(2 * samedb.RefusalLasts)
+		w.network.heal([]string{"10.0.0.1"}, []string{"10.0.0.2"})
+		testutil.Sleep(2 * rejoinEvery)
+		expect(t, "linked", linked(a, b), true)
+		expect(t, "differences", len(a.Databases().Different), 1)
+		expect(t, "a node yields", a.isRefused() || b.isRefused(), false)
+		a.redirect(w.wrong)
+		testutil.Sleep(nextComparison)
+		expect(t, "report", a.Databases(), samedb.Report{})
+	})
+}
+
+func TestAdmissionWhenAllStartAtOnce(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		stray := w.newcomer(1, w.wrong, 1, 2, 3)
+		var healthy []testNode
+		for i := range testutil.InDefaultTier(4, 8) {
+			healthy = append(healthy, w.newcomer(2+i, w.right, 1, 2, 3))
+		}
+		testutil.Sleep(2 * time.Second)
+		expect(t, "the stray is refused", stray.isRefused(), true)
+		for _, n := range healthy {
+			expect(t, "a healthy node is refused", n.isRefused(), false)
+		}
+		testutil.Sleep(convergeTime)
+		expect(t, "linked", linked(healthy...), true)
+	})
+}
+
+func TestAdmissionWhenTheOnlySeedRestarts(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a := w.established(1, w.right, 2)
+		stray := w.newcomer(2, w.wrong, 1)
+		testutil.Sleep(time.Second)
+		_ = a.Stop(t.Context())
+		testutil.Sleep(nextComparison)
+		a = w.newcomer(1, w.right, 2)
+		testutil.Sleep(time.Second)
+		expect(t, "refused", []bool{a.isRefused(), stray.isRefused()}, []bool{false, true})
+		a.SetState(replication.Active)
+		for range 2 * samedb.RefusalLasts / time.Second {
+			testutil.Sleep(time.Second)
+			expect(t, "refused by the new process", stray.isRefused(), true)
+		}
+		expect(t, "time of the last rejected connection", a.Status().RefusedAt, time.Time{})
+		_ = a.Stop(t.Context())
+		testutil.Sleep(samedb.RefusalLasts + 2*time.Second)
+		expect(t, "refused after the region has gone", stray.isRefused(), false)
+	})
+}
+
+func TestAdmissionOfNodesThatCannotCompare(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		old, a, b := w.established(1, nil), w.established(2, w.right, 1), w.established(3, nil, 2)
+		expect(t, "linked", linked(old, a, b), true)
+		stray := w.newcomer(4, w.wrong, 1)
+		testutil.Sleep(nextComparison)
+		expect(t, "refused although its seed cannot compare", stray.isRefused(), true)
+	})
+}
+
+func TestAdmissionKeepsARefusedNodeFromBridging(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		w.established(1, w.right)
+		o := w.options(2, w.wrong, replication.Joining, 1)
+		o.WANListen = "0.0.0.0:7948"
+		stray := start(t, o)
+		testutil.Sleep(nextComparison)
+		expect(t, "bridge", stray.Status().Self.Bridge, false)
+	})
+}

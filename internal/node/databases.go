@@ -1,0 +1,41 @@
+package node
+
+import (
+	"fmt"
+
+	"cartd/cart/postgres"
+	"cartd/cart/store"
+	"cartd/internal/base/samedb"
+	"cartd/internal/ops/status"
+)
+
+// sharedDatabase returns the database that the node must share with its region, or nil if it has a local store.
+func (n *Node) sharedDatabase() samedb.Database {
+	if db, ok := store.As[*postgres.Store](n.store); ok {
+		return db
+	}
+	return nil
+}
+
+// awaitsAdmission reports whether the node is still comparing its database with another node's, or has been refused.
+func (n *Node) awaitsAdmission() bool {
+	report := n.region.Databases()
+	return report.Pending || report.RefusedBy != ""
+}
+
+// databaseRefusal returns a message for the operator if the nodes at --join use another database. Otherwise it returns "".
+func (n *Node) databaseRefusal() string {
+	by := n.region.Databases().RefusedBy
+	if by == "" {
+		return ""
+	}
+	return fmt.Sprintf("refused by %s, which uses another database; correct --database-url or --join", status.ShortName(by))
+}
+
+// fillDatabases adds the results of comparing databases with other nodes.
+func fillDatabases(doc *status.Document, report samedb.Report) {
+	doc.DatabaseUncompared = errorText(report.Err)
+	for _, p := range report.Different {
+		doc.OtherDatabases = append(doc.OtherDatabases, status.OtherDatabase{Node: p.Name, Member: p.Member, Unrelated: p.Unrelated})
+	}
+}
