@@ -40,6 +40,7 @@ func statusCommand(environ []string) *cobra.Command {
 		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
 			"the queried nodes, so pass --all to check a whole region. That reports a lost node for a minute. To keep\n" +
 			"reporting it, list every node in --admin instead.\n\n" +
+			"Settings that differ between the queried nodes are listed too. Only a different database changes the exit code.\n\n" +
 			"Exit codes: 0 ok, 3 at risk (writes are accepted and safe, but one more failure may change that), 4 failing (a\n" +
 			"node rejects writes), 1 no node responds, 2 invalid flags.",
 	}, func(w io.Writer, readings []status.Reading) error {

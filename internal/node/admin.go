@@ -131,10 +131,12 @@ const statusHost = "status.cartd"
 // serveStatus handles GET /debug/cluster.
 func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request) {
 	n.refreshAudit(r.Context())
+	doc := n.Status()
+	doc.Settings = n.settingsStatus(doc)
 	w.Header().Set("Content-Type", "application/json")
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	_ = e.Encode(n.Status()) // fails only if the client has disconnected
+	_ = e.Encode(doc) // fails only if the client has disconnected
 }
 
 // withPeerAdmin wraps next, the handler for requests from peers, so that it also serves this node's status and the

@@ -63,7 +63,7 @@ func Catalog(c CatalogSource, current *atomic.Pointer[rules.Catalogue], log *slo
 	if _, err := f.load(); err != nil {
 		return nil, fmt.Errorf("--%s: %w", c.Flag(), err)
 	}
-	return &Watch{file: c.File, every: catalogEvery, log: log, load: f.load}, nil
+	return &Watch{file: c.File, every: catalogEvery, log: log, load: f.load, checksum: &f.checksum}, nil
 }
 
 // catalogFile tracks a products file. The file may be large, so it is read again only if it has changed.
@@ -72,6 +72,8 @@ type catalogFile struct {
 	read    func() (*catalog.Report, error)
 	current *atomic.Pointer[rules.Catalogue]
 	log     *slog.Logger
+
+	checksum atomic.Pointer[string] // of the version in current
 
 	info fs.FileInfo // of the version that was last applied or rejected; nil before the first load
 	err  error       // why that version was rejected, or nil
@@ -104,6 +106,7 @@ func (f *catalogFile) load() (summary any, err error) {
 	if f.err != nil {
 		return nil, f.err
 	}
+	f.checksum.Store(new(checksumOf(f.File, v)))
 	return fmt.Sprint(v.report.Prices, " prices"), nil
 }
 

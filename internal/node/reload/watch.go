@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -28,6 +29,8 @@ type Watch struct {
 	// an error the previous contents stay in use, unless the error is a partialLoadError.
 	load func() (news any, err error)
 	log  *slog.Logger
+
+	checksum *atomic.Pointer[string] // nil except for the products file
 
 	loading sync.Mutex // serializes loads; separate from mu so that a slow load does not block Status
 	mu      sync.Mutex

@@ -33,6 +33,7 @@ type Document struct {
 	Zones      *Zones      `json:"zones,omitempty"`
 	Departures []Departure `json:"departures,omitempty"`
 
+	Settings           []Setting       `json:"settings,omitempty"` // only at /debug/cluster
 	OtherDatabases     []OtherDatabase `json:"other_databases,omitempty"`
 	DatabaseUncompared string          `json:"database_uncompared,omitempty"` // why this node's database failed in the latest comparison
 

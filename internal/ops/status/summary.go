@@ -89,8 +89,8 @@ type group struct {
 	nodes int
 }
 
-// groupFindings groups the similar findings of all nodes, adds findings for the nodes that did not respond, and sorts
-// the result worst first.
+// groupFindings groups the similar findings of all nodes, adds findings for the nodes that did not respond and for
+// settings that differ, and sorts the result worst first.
 func groupFindings(up, all []Reading) (groups []group) {
 	add := func(f Finding, at string) {
 		same := func(g group) bool {
@@ -111,6 +111,9 @@ func groupFindings(up, all []Reading) (groups []group) {
 		if r.Err != nil {
 			add(Finding{Level: AtRisk, About: "no answer", Says: r.Err.Error()}, "")
 		}
+	}
+	for _, f := range compareSettings(up) {
+		add(f, "")
 	}
 	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Compare(b.Level, a.Level) })
 	return groups
