@@ -167,7 +167,7 @@ func TestAdoptionDoesNotTouchLiveTables(t *testing.T) {
 	if err := d.apply(additions.Quick); !additions.IsContention(err) {
 		t.Fatalf("got %v, want a lock timeout for the columns that 0.3.0 lacks", err)
 	}
-	d.want(versionsIn("cartd_additions"), "labels views")
+	d.want(versionsIn("cartd_additions"), "labels views probes")
 	release()
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()
@@ -220,18 +220,18 @@ func TestBlockedAdditionDoesNotStopTheOthers(t *testing.T) {
 	if err := d.apply(additions.Quick); !additions.IsContention(err) {
 		t.Fatalf("got %v, want a lock timeout", err)
 	}
-	d.want(versionsIn("cartd_additions"), "views")
+	d.want(versionsIn("cartd_additions"), "views probes")
 
 	release()
 	d.wantError(additions.Quick, additions.ErrLargeTable)
 	d.want("SELECT count(kind) FROM carts", "0")
-	d.want(versionsIn("cartd_additions"), "views")
+	d.want(versionsIn("cartd_additions"), "views probes")
 	d.check(d.apply(additions.Full))
 	d.wantComplete()
 
 	d.exec("DROP INDEX carts_by_label")
 	d.wantError(additions.Quick, additions.ErrLargeTable)
-	d.want(versionsIn("cartd_additions"), "views email_hashes")
+	d.want(versionsIn("cartd_additions"), "views email_hashes probes")
 }
 
 func TestAnotherInstallationInTheSearchPath(t *testing.T) {
@@ -375,7 +375,7 @@ func restoreOlderDump(d database, server *pgtest.Server, name string, args ...st
 
 	run(d, server, "pg_restore", name, append(args, "--clean", "--single-transaction", dump)...)
 	d.want("SELECT note FROM fragments_notes", "lease")
-	d.want(versionsIn("cartd_additions"), "labels views email_hashes") // no longer true
+	d.want(versionsIn("cartd_additions"), "labels views email_hashes probes") // no longer true
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()
 	d.want("SELECT count(kind) FROM carts", "0")

@@ -42,6 +42,8 @@ func figures(t *testing.T) []figure {
 		{"write; up to {5 s}", "cart/internal/flush", "MaxPause"},
 		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
 		{"for at most {10 s}", "internal/node", "joinTimeout"},
+		{"have been gone for {30 s}", "internal/base/samedb", "RefusalLasts"},
+		{"makes one every {10 s}", "internal/base/samedb", "SampleEvery"},
 		{"waits up to {5 s}", "internal/node", "remotePeerTimeout"},
 		{"It joins within {15 s}", "gossip", "rejoinEvery"},
 		{"once, the last {5 s}", "cart/internal/flush", "MaxPause"},
