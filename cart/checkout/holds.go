@@ -16,6 +16,11 @@ var (
 		Detail: "the ledger cannot store holds; if it is in PostgreSQL, run cartd migrate as the owner of its tables",
 		Err:    hold.ErrNoTables,
 	}
+	errHoldsPaused = &rules.Error{
+		Reason: Unavailable,
+		Detail: "the ledger has lost sales, so limited products and codes are not sold until the loss is restored or accepted; retry later",
+		Err:    ErrIncomplete,
+	}
 	errHoldsPending = &rules.Error{
 		Reason: rules.UpgradePending,
 		Detail: "the checkout has holds, which some nodes do not enforce yet; retry after the upgrade",

@@ -136,6 +136,8 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return err
 	case errors.Is(err, hold.ErrNoTables):
 		return errNoHolds
+	case errors.Is(err, hold.ErrPaused):
+		return errHoldsPaused
 	case errors.Is(err, ErrNoPayments):
 		return errNoPayments
 	case errors.Is(err, ErrNotFound):

@@ -117,7 +117,8 @@ func (a *ledgerAuditor) record(result sqlledger.Audit) {
 	case "":
 		a.log.Info("the ledger is complete again")
 	default:
-		a.log.Error("the ledger is incomplete; unknown checkouts get 503 until cartd restore or cartd database accept", "cause", is)
+		a.log.Error("the ledger is incomplete; unknown checkouts and new holds get 503 until cartd restore or cartd database accept",
+			"cause", is)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -200,49 +199,4 @@ var errJustRestored = errors.New("the checkout was restored during the request; 
 func (l *Ledger) explainAbsence(ctx context.Context, id checkout.ID) error {
 	_, err := l.Get(ctx, id)
 	return cmp.Or(err, errJustRestored)
-}
-
-// Marks are named times that describe the ledger as a whole. They are rows of cartd_ledger_searches whose names no region can
-// have, so they need no migration and no new rights, and older releases ignore them.
-const (
-	markPrefix   = "cartd:"
-	markMerged   = markPrefix + "merged"    // when checkouts were last joined from another source
-	markAccepted = markPrefix + "accepted"  // the operator accepted all earlier losses
-	markMissing  = markPrefix + "missing:"  // plus a ledger's id: checkouts of that ledger up to this time are missing
-	markRestored = markPrefix + "restored:" // plus a ledger's id: that ledger was restored into this one
-
-	fromMarks   = "FROM cartd_ledger_searches WHERE region LIKE '" + markPrefix + "%'"
-	selectMarks = "SELECT region, through " + fromMarks
-)
-
-// marks maps names to Unix milliseconds.
-type marks map[string]int64
-
-func asMarks(rows [][]any) marks {
-	m := make(marks, len(rows))
-	for _, r := range rows {
-		m[as[string](r[0])] = as[int64](r[1])
-	}
-	return m
-}
-
-// addMark sets a mark, unless it already has a later time.
-func (t *Transaction) addMark(name string, at int64) {
-	t.add(Args{"region": name, "through": at}, advanceSearch)
-}
-
-// resolved reports whether the loss of a ledger's checkouts up to a time was restored or accepted.
-func (m marks) resolved(ledger string, through int64) bool {
-	return max(m[markRestored+ledger], m[markAccepted]) >= through
-}
-
-// missing returns the losses that were neither restored nor accepted, by the id of the ledger.
-func (m marks) missing() map[string]int64 {
-	missing := make(map[string]int64)
-	for name, through := range m {
-		if ledger, ok := strings.CutPrefix(name, markMissing); ok && !m.resolved(ledger, through) {
-			missing[ledger] = through
-		}
-	}
-	return missing
 }

@@ -57,7 +57,7 @@ func (l *Ledger) compete(
 		}
 		var t Transaction
 		taken, holder := t.addTaken(s), t.add(saleArgs(s), selectHolder)
-		checkHolds := t.addHoldCheck(s.Holds, nil)
+		checkHolds := l.addHoldCheck(&t, s.Holds, nil)
 		row, err = l.runAndGet(ctx, t, s.ID)
 		if err != nil || isFinal(row.State) {
 			return row.Head, checkout.ID{}, err

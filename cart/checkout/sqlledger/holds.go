@@ -2,7 +2,9 @@ package sqlledger
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
@@ -15,6 +17,8 @@ import (
 //
 // In a flash sale every buyer wants the same counter. A transaction therefore locks counters after all other rows, in the
 // order of their hashes.
+
+var errHoldsPaused = fmt.Errorf("%w: %w", hold.ErrPaused, checkout.ErrIncomplete)
 
 var hasHoldTables = dialect.Exists("cartd_ledger_holds")
 
@@ -29,7 +33,8 @@ const (
 )
 
 // addHolds adds the statements that take the holds of the checkout id if the SQL condition wanted is true. If checked is
-// true as well, they fail the transaction with ErrDuplicate unless the holds fit. checked may be empty for false.
+// true as well, they fail the transaction with ErrDuplicate unless the holds fit and no loss is marked. checked may be
+// empty for false.
 func (t *Transaction) addHolds(id checkout.ID, holds []hold.Hold, args Args, wanted, checked string) {
 	const exceeded = "(SELECT taken FROM cartd_ledger_hold_counters WHERE hold = @hold) > @limit"
 	taking := " WHERE " + wanted + " AND " + holdIsNew
@@ -39,7 +44,7 @@ func (t *Transaction) addHolds(id checkout.ID, holds []hold.Hold, args Args, wan
 		t.add(holdArgs, "INSERT INTO cartd_ledger_hold_counters (hold, taken) SELECT @hold, @quantity"+taking+
 			" ON CONFLICT (hold) DO UPDATE SET taken = cartd_ledger_hold_counters.taken + @quantity")
 		if checked != "" {
-			t.add(holdArgs, failWithDuplicate+taking+" AND "+checked+" AND ("+exceeded+" OR NOT "+hasHoldTables+")")
+			t.add(holdArgs, failWithDuplicate+taking+" AND "+checked+" AND ("+exceeded+" OR NOT "+hasHoldTables+" OR "+hasMarkedLoss+")")
 		}
 		t.add(holdArgs, "INSERT INTO cartd_ledger_holds (checkout, hold, quantity, sold) SELECT @id, @hold, @quantity, FALSE"+taking)
 	}
@@ -95,13 +100,21 @@ func (t *Transaction) addUsage(key hold.Hash, threshold int64, carts []rules.ID)
 	}
 }
 
-// addHoldCheck is like addUsage, but its result is a [hold.UnavailableError] unless all holds fit.
-func (t *Transaction) addHoldCheck(holds []hold.Hold, carts []rules.ID) (result func() error) {
+// addHoldCheck is like addUsage, but its result is a [hold.UnavailableError] unless all holds fit. While checkouts are
+// missing, the counters may be too low, so the result is errHoldsPaused.
+func (l *Ledger) addHoldCheck(t *Transaction, holds []hold.Hold, carts []rules.ID) (result func() error) {
+	if len(holds) == 0 {
+		return func() error { return nil }
+	}
+	c := t.addComparison(l.Expected())
 	usages := make([]func() (hold.Usage, error), len(holds))
 	for i, h := range holds {
 		usages[i] = t.addUsage(h.Hash, h.Limit-h.Quantity, carts)
 	}
 	return func() error {
+		if missing, _ := c.missing(time.Now()); len(missing) > 0 {
+			return errHoldsPaused
+		}
 		var shortages []hold.Shortage
 		for i, h := range holds {
 			usage, err := usages[i]()
@@ -127,7 +140,7 @@ func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, err
 	}
 	var t Transaction
 	startable := t.add(Args{"id": s.ID[:], "now": millis(s.Now)}, "SELECT 1 "+ifStartable)
-	checkHolds := t.addHoldCheck(s.Holds, nil)
+	checkHolds := l.addHoldCheck(&t, s.Holds, nil)
 	if err := l.db.Run(ctx, t); err != nil {
 		return false, err
 	}
@@ -137,7 +150,7 @@ func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, err
 // CheckHolds implements [hold.Ledger]. It is not part of the stable API.
 func (l *Ledger) CheckHolds(ctx context.Context, holds []hold.Hold, carts []rules.ID) error {
 	var t Transaction
-	result := t.addHoldCheck(holds, carts)
+	result := l.addHoldCheck(&t, holds, carts)
 	if err := l.db.Run(ctx, t); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
 	"cartd/internal/testutil"
@@ -228,6 +229,42 @@ func TestConcurrentHoldsInAnyOrder(t *testing.T) {
 		}
 		for _, key := range keys {
 			s.wantUsage(fmt.Sprint("of ", key), key, sales.Load(), 0)
+		}
+	})
+}
+
+func TestIncompleteLedgerTakesNoHolds(t *testing.T) {
+	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
+		for _, remedy := range []string{"restore", "accept"} {
+			old, s := other(t), one(t)
+			old.Buy(holdtest.Fresh("", shoe(1, 5)))
+			paying, next := s.Reserve(holdtest.Fresh("", shoe(1, 5))), holdtest.Fresh("", shoe(1, 5))
+			s.Open(next) // as an older release would, even during the loss
+
+			s.l.Expect(old.l.Expected())
+			errUnaudited := s.l.CheckHolds(t.Context(), next.Sale.Holds, nil)
+			s.audit()
+			s.l.Expect(sqlledger.Fingerprint{}) // like a node that never knew the old ledger
+			errOpen := s.l.CheckHolds(t.Context(), next.Sale.Holds, nil)
+			_, errStart := s.l.StartPayment(t.Context(), next.Sale)
+			_, _, errSell := s.l.Sell(t.Context(), next.Sale)
+			for step, err := range map[string]error{"opening before an audit": errUnaudited, "opening": errOpen, "attempt": errStart, "sale": errSell} {
+				if !errors.Is(err, checkout.ErrIncomplete) {
+					t.Errorf("%s: got %v, want ErrIncomplete", step, err)
+				}
+			}
+			s.Buy(ledgertest.Fresh(""))
+			s.Equal("a repeated start", s.StartPayment(paying).Started, false)
+			s.Sell(paying)
+			s.wantUsage("during the loss", "sku:SHOE", 1, 0)
+
+			if remedy == "restore" {
+				s.join(old)
+			} else {
+				s.accept()
+			}
+			s.Check(s.l.CheckHolds(t.Context(), next.Sale.Holds, nil))
+			s.Equal("an attempt after "+remedy, s.StartPayment(next).Started, true)
 		}
 	})
 }

@@ -18,7 +18,7 @@ type Checkout struct {
 	NotSetUp   bool   `json:"not_set_up,omitempty"` // no ledger is configured, and the node may not create its tables
 	Refusal    string `json:"refusal,omitempty"`    // set if another node uses a different ledger
 	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have announced their ledger yet
-	Incomplete string `json:"incomplete,omitempty"` // why unknown checkouts get 503
+	Incomplete string `json:"incomplete,omitempty"` // why unknown checkouts and new holds get 503
 
 	// Counters of this node since startup.
 	Opened       int64 `json:"opened"`
@@ -97,7 +97,8 @@ func (all *findings) checkout(doc *Document) {
 		all.add(AtRisk, "ledger", "not responding, so checkout is unavailable: %s", c.LastError)
 	}
 	if c.Incomplete != "" {
-		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept", c.Incomplete)
+		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept "+
+			"after reconciling orders and limits; until then, nothing limited is sold", c.Incomplete)
 	}
 	// A restart cannot make the remaining findings worse, so they are OK and do not block a rolling restart.
 	if c.SoldTwice > 0 {
