@@ -157,3 +157,31 @@ func TestGuard(t *testing.T) {
 	})
 	n.Equal("sales", n.stats().Uncleared, int64(0))
 }
+
+// A checkout that was opened long ago and has just been paid is both the witness and a retained sale.
+func TestReinsertedWitnessHidesNoLoss(t *testing.T) {
+	server := startServer(t)
+	n := open(t, server.URL, Options{Lag: time.Hour})
+	n.sellWitness()
+	execute(t, server.URL, truncate)
+	n.await("the sale is reinstated", func() bool { return n.stats().Reinstated == 1 })
+	n.Equal("losses", len(n.audit().Missing), 1)
+}
+
+// sellWitness completes a checkout that is old enough to be the witness.
+func (n node) sellWitness() {
+	n.Helper()
+	o := ledgertest.Fresh("")
+	o.Row.CreatedAt = o.Row.CreatedAt.Add(-2 * time.Hour)
+	n.Buy(o)
+	n.Equal("witness", checkout.ID(n.audit().Found.Witness.Checkout), o.Row.ID)
+}
+
+// audit audits the ledger and expects the result from then on, as a node does.
+func (n node) audit() sqlledger.Audit {
+	n.Helper()
+	result, err := n.l.Audit(n.Context(), time.Now(), time.Hour)
+	n.Check(err)
+	n.l.Expect(result.Found)
+	return result
+}

@@ -103,19 +103,44 @@ func (t *Transaction) addComparison(f Fingerprint) comparison {
 
 func (c comparison) ledgerID() string { return as[string](first(c.id.Rows)) }
 
-// missing returns the unresolved losses, and reports whether the comparison found one that is not marked yet.
-func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
+// missing returns the unresolved losses, and the statements that record those that are not marked yet.
+func (c comparison) missing(now time.Time) (_ map[string]int64, marking Transaction) {
 	m, f := asMarks(c.marks.Rows), c.expected
 	missing := m.missing()
 	// An old witness may have been purged. The margin is generous, because clocks can differ.
 	rolledBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
 		!m.resolved(f.ID, f.Witness.Created)
 	lost := f.ID != c.ledgerID() || rolledBack
-	unmarked = lost && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest
+	unmarked := lost && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest
 	if unmarked {
 		missing[f.ID] = f.Latest
+		marking.addMark(markMissing+f.ID, f.Latest)
 	}
-	return missing, unmarked
+	return missing, marking
+}
+
+// markLosses records the losses that c has found, and returns all unresolved ones.
+func (l *Ledger) markLosses(ctx context.Context, c comparison, now time.Time) (map[string]int64, error) {
+	missing, marking := c.missing(now)
+	if len(marking) == 0 {
+		return missing, nil
+	}
+	return missing, l.db.Run(ctx, marking)
+}
+
+// checkWitness records a loss if f describes this ledger and its witness is gone. Call it before reinserting retained changes.
+// They may include the witness, which would hide the loss of everything before it.
+func (l *Ledger) checkWitness(ctx context.Context, f Fingerprint) error {
+	if id, err := l.db.ID(); err != nil || id != f.ID {
+		return err
+	}
+	var t Transaction
+	c := t.addComparison(f)
+	if err := l.db.Run(ctx, t); err != nil {
+		return err
+	}
+	_, err := l.markLosses(ctx, c, time.Now())
+	return err
 }
 
 // Audit compares the ledger with the expected fingerprint. It records a loss in the ledger, so that all nodes report
@@ -130,13 +155,9 @@ func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (A
 	if err := l.db.Run(ctx, t); err != nil {
 		return Audit{}, err
 	}
-	missing, unmarked := c.missing(now)
-	if unmarked {
-		t = nil
-		t.addMark(markMissing+c.expected.ID, c.expected.Latest)
-		if err := l.db.Run(ctx, t); err != nil {
-			return Audit{}, err
-		}
+	missing, err := l.markLosses(ctx, c, now)
+	if err != nil {
+		return Audit{}, err
 	}
 	latest := max(as[int64](first(opened.Rows)), as[int64](first(sold.Rows)))
 	found := Fingerprint{ID: c.ledgerID(), Latest: min(latest, millis(now))} // another node's clock may have been ahead

@@ -43,7 +43,9 @@ var (
 // New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations, payment
 // attempts and erasures to it.
 func New(db Database, opts Options, retained *Retained) *Ledger {
-	return &Ledger{db: db, webhooks: opts.Webhooks, retained: cmp.Or(retained, new(Retained)), expected: expectation{pending: opts.Audited}}
+	l := &Ledger{db: db, webhooks: opts.Webhooks, retained: cmp.Or(retained, new(Retained)), expected: expectation{pending: opts.Audited}}
+	l.retained.owner.Store(l)
+	return l
 }
 
 // ID returns the ledger's unique id, or an error if the ledger is currently unusable. It does not query the database.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/checkout"
@@ -21,8 +22,9 @@ const (
 // Retained keeps sales, cancellations, payment attempts and erasures in memory for as long as a database standby may be
 // missing them, so that they can be reinserted after a failover. The zero value retains nothing.
 type Retained struct {
-	lag time.Duration
-	log *slog.Logger
+	lag   time.Duration
+	log   *slog.Logger
+	owner atomic.Pointer[Ledger] // the ledger that adds the changes; nil until New
 
 	mu                    sync.Mutex
 	decisions             []*decision // oldest first
@@ -203,8 +205,24 @@ func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 		d.since = time.Now()
 	}
 	r.mu.Unlock()
+	return r.reinsert(ctx, l, decisions, r.expected())
+}
+
+// expected returns the fingerprint of the ledger in which the retained changes were made.
+func (r *Retained) expected() Fingerprint {
+	if l := r.owner.Load(); l != nil {
+		return l.Expected()
+	}
+	return Fingerprint{}
+}
+
+// reinsert adds the decisions that l is missing. They were made in a ledger with the fingerprint f.
+func (r *Retained) reinsert(ctx context.Context, l *Ledger, decisions []decision, f Fingerprint) error {
 	lost, erased, err := l.findMissing(ctx, decisions)
-	if err != nil {
+	if len(lost)+len(erased) == 0 {
+		return err
+	}
+	if err := l.checkWitness(ctx, f); err != nil {
 		return err
 	}
 	for page := range slices.Chunk(erased, pageSize) {
