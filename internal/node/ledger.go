@@ -22,6 +22,9 @@ func (c *Config) HasLedger() bool {
 	return c.Checkout.LedgerURL != "" || c.Cluster.Keys == nil || oneDatabase
 }
 
+// ledgerURL returns the URL of the ledger's database, or "" if the ledger is a file.
+func (c *Config) ledgerURL() string { return cmp.Or(c.Checkout.LedgerURL, c.DatabaseURL) }
+
 // openLedger opens the node's ledger, if it has one. An unreachable or damaged ledger does not fail the start, because
 // carts work without it.
 func (n *Node) openLedger(ctx context.Context) (err error) {
@@ -30,7 +33,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 		return nil
 	}
 	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != "", Audited: true}
-	if url := cmp.Or(c.Checkout.LedgerURL, c.DatabaseURL); url != "" {
+	if url := c.ledgerURL(); url != "" {
 		s.ledger, s.location, err = n.connectLedger(ctx, url, o)
 		n.warnOfOldLedger()
 	} else {

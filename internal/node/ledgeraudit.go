@@ -36,6 +36,7 @@ type ledgerAuditor struct {
 	ledger sqlledger.Polled
 	store  ledgerFingerprintStore
 	gate   func() error // returns nil if this node may sell with the ledger
+	shared bool         // other nodes can use the ledger too
 	lag    time.Duration
 	log    *slog.Logger
 
@@ -48,7 +49,8 @@ type ledgerAuditor struct {
 	failing bool // the last save failed
 }
 
-// run audits the ledger until ctx is done, and then saves its last fingerprint.
+// run audits the ledger until ctx is done, and then saves its last fingerprint. It also keeps the ledger's record of
+// whether any node sends webhooks.
 func (a *ledgerAuditor) run(ctx context.Context) {
 	var next time.Time // of the next audit that may run statements; half a tick early, because ticks vary
 	every(ctx, auditSummaryEvery, func() {
@@ -63,6 +65,9 @@ func (a *ledgerAuditor) run(ctx context.Context) {
 			a.audit(ctx)
 		default:
 			return
+		}
+		if a.shared {
+			_ = a.ledger.TrackSenders(ctx, now) // the ledger's status reports the error
 		}
 		a.save(ctx, saveLedgerFingerprintEvery)
 	})

@@ -51,6 +51,7 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 		s.identify(ctx)
 		s.auditor = ledgerAuditor{
 			ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log,
+			shared: n.config.ledgerURL() != "",
 		}
 		loadCtx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 		defer cancel()

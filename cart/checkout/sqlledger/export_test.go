@@ -6,3 +6,6 @@ import "context"
 func Query(ctx context.Context, l *Ledger, args Args, statement string) ([][]any, error) {
 	return l.run(ctx, args, statement)
 }
+
+// Share returns the ledger of another process on the database of l. It needs no closing.
+func Share(l *Ledger, opts Options) *Ledger { return New(l.db, opts, nil) }

@@ -45,9 +45,7 @@ func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func
 	if err != nil {
 		return Joined{}, err
 	}
-	// Join without webhooks, so that events come only from the source's outbox. Events that are not in it were already
-	// delivered.
-	j := join{into: New(l.db, Options{}, nil), clearAfter: asTime(first(last)).Add(-clearAgain)}
+	j := join{into: l, clearAfter: asTime(first(last)).Add(-clearAgain)}
 	var progress JoinProgress
 	copied := func(rows int) {
 		progress.OtherRows += rows
@@ -244,11 +242,19 @@ func (j *join) addState(t *Transaction, c checkout.Opening, args Args) (changed 
 			WHERE id = @id AND state = 'open' AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE digest = @digest)`)
 	case c.Row.State == checkout.Completed && c.Row.CompletedAt.After(j.clearAfter):
 		t.add(args, insertUncleared+"WHERE TRUE ON CONFLICT DO NOTHING")
-		j.into.addEvent(t, args, Completed, "id = @id")
+		j.addEvent(t, args, Completed, "id = @id")
 	case c.Row.State == checkout.Cancelled: // the row has no cancellation time, so use the current time
-		j.into.addEvent(t, Args{"id": c.Row.ID[:], "now": millis(time.Now())}, Cancelled, "id = @id AND state = 'cancelled'")
+		j.addEvent(t, Args{"id": c.Row.ID[:], "now": millis(time.Now())}, Cancelled, "id = @id AND state = 'cancelled'")
 	}
 	return changed
+}
+
+// addEvent repeats the event of a recent change. A backup's events come only from its outbox, because the others were already
+// delivered.
+func (j *join) addEvent(t *Transaction, args Args, kind EventType, which string) {
+	if j.recent {
+		j.into.addEvent(t, args, kind, which)
+	}
 }
 
 // mergeAttempts merges a checkout.Attempts into the ledger's, and yields a row if that changes anything. The counters

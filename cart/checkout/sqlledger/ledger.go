@@ -16,7 +16,7 @@ import (
 type Options struct {
 	// Logger receives messages from background work. If nil, nothing is logged.
 	Logger *slog.Logger
-	// Webhooks enables writing events to the outbox.
+	// Webhooks enables writing events to the outbox. See also [Polled.TrackSenders].
 	Webhooks bool
 	// Audited makes the ledger return [checkout.ErrIncomplete] for unknown checkouts until [Ledger.Expect] is called.
 	Audited bool
@@ -28,6 +28,7 @@ type Ledger struct {
 	webhooks bool
 	retained *Retained
 	expected expectation
+	senders  senderWatch
 }
 
 var (

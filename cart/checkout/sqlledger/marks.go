@@ -11,6 +11,7 @@ const (
 	markPrefix   = "cartd:"
 	markMerged   = markPrefix + "merged"    // when checkouts were last joined from another source
 	markAccepted = markPrefix + "accepted"  // the operator accepted all earlier losses
+	markSenders  = markPrefix + "senders"   // a process with webhooks was running
 	markMissing  = markPrefix + "missing:"  // plus a ledger's id: checkouts of that ledger up to this time are missing
 	markRestored = markPrefix + "restored:" // plus a ledger's id: that ledger was restored into this one
 

@@ -18,10 +18,11 @@ const (
 // addEvent adds a statement that writes an event, dated @now, for each checkout that matches the SQL condition which.
 // Events refer to their checkouts instead of copying them, so an erasure has no copies to find.
 func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which string) {
-	if l.webhooks {
-		t.add(args,
-			insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
+	if !l.webhooks {
+		which += " AND " + hasSenders
 	}
+	t.add(args,
+		insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
 }
 
 // ofCheckouts selects checkout events, which are sent before abandoned-cart events.

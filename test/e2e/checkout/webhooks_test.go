@@ -6,11 +6,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
 
@@ -87,4 +89,27 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 			t.Errorf("resend of an unknown id: exit code %d: %s", code, stderr)
 		}
 	})
+}
+
+// The nodes' role may not create tables, so that this works without a migration.
+func TestSaleAtANodeWithoutWebhooks(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	harness.StartOn(t, "--database-url", server.URL).Terminate()
+	harness.NoError(t, pgtest.Exec(server.URL, `CREATE ROLE shop LOGIN;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop`))
+	url := strings.Replace(server.URL, "cartd@", "shop@", 1)
+	var received harness.LogBuffer
+	hooks := harness.ReceiveWebhooks(t, func(_ *http.Request, body []byte) int {
+		if strings.Contains(string(body), "checkout.completed") {
+			_, _ = received.Write(body)
+		}
+		return http.StatusOK
+	})
+	sender := harness.StartOn(t, append(hooks, "--database-url", url)...)
+	other := harness.StartOn(t, "--database-url", url)
+	for _, p := range []*harness.Process{sender, other} {
+		id := path.Base(p.SellAll(p.Create(1)))
+		harness.Await(t, "the order reaches the shop", func() bool { return strings.Contains(received.String(), id) })
+	}
 }
