@@ -80,6 +80,9 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	if n.config.Checkout.LedgerURL == "" {
 		o.URLFile = n.config.DatabaseURLFile
 	}
+	if n.config.usesDataDir() {
+		o.RetainDir = n.config.DataDir
+	}
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}

@@ -36,6 +36,9 @@
 // reinserts the missing rows. Other processes need time to do the same, so the first process to see a new timeline
 // records it in the ledger, and no process uses the ledger for the next five seconds.
 //
+// With Options.RetainDir, a process that stops saves what it retains, and its successor reinserts that before it uses the
+// ledger.
+//
 // A sale is still lost if its process and the server both die before another process has read it. A process that
 // reconnects after the five seconds still reinserts its retained rows, and reports anything that was sold twice in the
 // meantime. Only a synchronous standby rules out both cases.

@@ -58,6 +58,9 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 		w.denied = ""
 	}
 	ledger := sqlledger.New(s, w.opts.Options, nil)
+	if err := w.retained.ReinstateSaved(ctx, ledger); err != nil {
+		return s, err
+	}
 	if s == w.state.Load().server {
 		switch complete, err := w.retained.LatestIsIn(ctx, ledger); {
 		case err != nil:
@@ -72,6 +75,18 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 		err = errSettling
 	}
 	return s, err
+}
+
+// saveRetained saves the retained changes even if the ledger is up, because it may fail over before the next start. A
+// failure does not fail the shutdown, because the changes are committed.
+func (w *watched) saveRetained() {
+	if !w.opts.savesRetained() {
+		return
+	}
+	if err := w.retained.Save(w.opts.RetainDir); err != nil {
+		w.opts.Logger.Error("cannot save the retained sales, so this node cannot reinsert them after a failover; fix the data directory",
+			"error", err)
+	}
 }
 
 // identify returns the server that currently hosts the ledger, and records a new timeline in the ledger. unsettled

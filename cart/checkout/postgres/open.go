@@ -38,11 +38,16 @@ type Options struct {
 	FsyncElsewhere bool
 	// Lag is how far a standby may be behind when it is promoted. The default is 0.
 	Lag time.Duration
+	// RetainDir, if set, is a directory in which Close saves the changes of the last Lag. After the next Open, those that the
+	// ledger has lost are reinserted.
+	RetainDir string
 	// Timeout is how long callers wait for a transaction. Statements may run that long, but at least 2 s.
 	Timeout time.Duration
 	// Tracer, if not nil, receives trace events for statements and connections.
 	Tracer pgx.QueryTracer
 }
+
+func (o Options) savesRetained() bool { return o.RetainDir != "" && !o.ReadOnly }
 
 // Open opens the ledger at a URL such as postgres://user:password@host:5432/database, and migrates its schema. If the
 // database must not be used, the error wraps ErrUnsafe or ErrNewerSchema of package cart/postgres. Errors never contain
@@ -62,6 +67,9 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 		retained: sqlledger.Retain(opts.Lag, opts.Logger),
 		runner:   newRunner(db.MaxConns()),
 		checkNow: make(chan struct{}, 1),
+	}
+	if opts.savesRetained() {
+		w.retained.Load(opts.RetainDir)
 	}
 	w.state.Store(newState(server{}, nil))
 	found, err := w.firstCheck(ctx)

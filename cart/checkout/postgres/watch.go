@@ -149,6 +149,7 @@ func (w *watched) Close() error {
 	w.running.Wait()
 	w.setState(server{}, fmt.Errorf("ledger: %w", errClosed))
 	w.runner.close()
+	w.saveRetained()
 	w.db.Close()
 	return nil
 }

@@ -25,8 +25,10 @@ type Retained struct {
 	lag   time.Duration
 	log   *slog.Logger
 	owner atomic.Pointer[Ledger] // the ledger that adds the changes; nil until New
+	saved []*savedFile           // loaded, and not reinserted yet
 
 	mu                    sync.Mutex
+	ledgerID              string      // of the ledger that last had all decisions
 	decisions             []*decision // oldest first
 	bySubject             map[Subject]*decision
 	bytes, replaced       int       // replaced counts the decisions that a later one has replaced
@@ -205,7 +207,17 @@ func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 		d.since = time.Now()
 	}
 	r.mu.Unlock()
-	return r.reinsert(ctx, l, decisions, r.expected())
+	if err := r.reinsert(ctx, l, decisions, r.expected()); err != nil {
+		return err
+	}
+	id, err := l.db.ID()
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ledgerID = id
+	return nil
 }
 
 // expected returns the fingerprint of the ledger in which the retained changes were made.
