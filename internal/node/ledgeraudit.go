@@ -205,7 +205,12 @@ func (m ledgerFingerprintStore) load(ctx context.Context) (sqlledger.Fingerprint
 		}
 		shared = m.decode(note, nil)
 	}
-	switch local := m.decode(m.readFile()); {
+	local := m.decode(m.readFile())
+	if local.ID == shared.ID { // a peer may have saved an older receipt, and older releases save none
+		local.Receipt = max(local.Receipt, shared.Receipt)
+		shared.Receipt = local.Receipt
+	}
+	switch {
 	case local.ID == "":
 	case shared.ID == "" && m.db != nil:
 		return m.unlessForeign(ctx, local)

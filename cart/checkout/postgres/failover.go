@@ -79,8 +79,12 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 
 // saveRetained saves the retained changes even if the ledger is up, because it may fail over before the next start. A
 // failure does not fail the shutdown, because the changes are committed.
-func (w *watched) saveRetained() {
+func (w *watched) saveRetained(last *state) {
 	if !w.opts.savesRetained() {
+		if n := w.retained.Len(); n > 0 && last.err != nil {
+			w.opts.Logger.Error("dropping retained sales while the ledger is unavailable, because the node has no --data-dir; "+
+				"if the ledger loses them and no other node runs, reconcile the latest orders", "changes", n)
+		}
 		return
 	}
 	if err := w.retained.Save(w.opts.RetainDir); err != nil {

@@ -147,9 +147,9 @@ func (w *watched) runOn(ctx context.Context, s *state, t sqlledger.Transaction, 
 func (w *watched) Close() error {
 	w.stop()
 	w.running.Wait()
-	w.setState(server{}, fmt.Errorf("ledger: %w", errClosed))
+	last := w.setState(server{}, fmt.Errorf("ledger: %w", errClosed))
 	w.runner.close()
-	w.saveRetained()
+	w.saveRetained(last)
 	w.db.Close()
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +18,9 @@ type Fingerprint struct {
 	// Latest is the time of the last opening, sale or cancellation, in Unix milliseconds. It is 0 if there is no checkout to lose.
 	Latest  int64   `json:"latest"`
 	Witness Witness `json:"witness,omitzero"`
+	// Receipt names the newest known sale or payment attempt of a ledger that can fail over. It is opaque, except that a
+	// newer one compares greater.
+	Receipt string `json:"receipt,omitempty"`
 }
 
 // Witness is a checkout that the ledger must still have. It is old enough for an ordinary failover not to lose it.
@@ -57,6 +59,9 @@ func (l *Ledger) Expect(f Fingerprint) {
 	defer e.mu.Unlock()
 	if f.ID == e.fingerprint.ID {
 		f.Latest = max(f.Latest, e.fingerprint.Latest)
+		if !e.pending { // a saved receipt must be audited before a newer one replaces it
+			f.Receipt = newerReceipt(e.fingerprint.Receipt, f.Receipt)
+		}
 	}
 	e.fingerprint, e.pending = f, false
 }
@@ -74,13 +79,16 @@ func (e *expectation) get() (_ Fingerprint, pending bool) {
 }
 
 // noteChange advances the expected fingerprint at once, because the ledger may be lost before the next audit.
-func (l *Ledger) noteChange(at time.Time) {
+func (l *Ledger) noteChange(h checkout.Head, at time.Time) {
 	id, err := l.db.ID()
 	e := &l.expected
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if f := &e.fingerprint; err == nil && cmp.Or(f.ID, id) == id {
 		f.ID, f.Latest = id, max(f.Latest, millis(at))
+		if l.usesReceipts() {
+			f.Receipt = newerReceipt(f.Receipt, receiptOf(h))
+		}
 	}
 }
 
@@ -88,6 +96,7 @@ func (l *Ledger) noteChange(at time.Time) {
 type comparison struct {
 	expected           Fingerprint
 	id, marks, witness *Statement
+	receipt            *Statement // nil if none is expected
 }
 
 func (t *Transaction) addComparison(f Fingerprint) comparison {
@@ -98,6 +107,7 @@ func (t *Transaction) addComparison(f Fingerprint) comparison {
 		// An erasure may have deleted the witness.
 		witness: t.add(Args{"id": f.Witness.Checkout[:], "cart": f.Witness.Cart[:]},
 			"SELECT id FROM cartd_ledger_checkouts WHERE id = @id UNION ALL "+selectErased),
+		receipt: t.addReceiptCheck(f.Receipt),
 	}
 }
 
@@ -116,7 +126,23 @@ func (c comparison) missing(now time.Time) (_ map[string]int64, marking Transact
 		missing[f.ID] = f.Latest
 		marking.addMark(markMissing+f.ID, f.Latest)
 	}
+	if !lost && c.lacksReceipt(m, now) {
+		name, through := recentLoss(f), max(f.Latest, parseReceipt(f.Receipt).at)
+		missing[name] = through
+		marking.addMark(markMissing+name, through)
+	}
 	return missing, marking
+}
+
+// lacksReceipt reports whether the expected receipt is gone, and no mark covers that loss yet.
+func (c comparison) lacksReceipt(m marks, now time.Time) bool {
+	if c.receipt == nil || c.receipt.yielded() {
+		return false
+	}
+	at := parseReceipt(c.expected.Receipt).at
+	mayBePurged := at <= millis(now.Add(-checkout.Retention/2))
+	marked := m[markMissing+recentLoss(c.expected)] > 0 || m[markMissing+c.expected.ID] >= at
+	return !mayBePurged && !marked && !m.resolved(c.expected.ID, at)
 }
 
 // markLosses records the losses that c has found, and returns all unresolved ones.
@@ -128,12 +154,23 @@ func (l *Ledger) markLosses(ctx context.Context, c comparison, now time.Time) (m
 	return missing, l.db.Run(ctx, marking)
 }
 
+// lossesForRequest returns the unresolved losses. An audited ledger marks new ones at once, because the sale that follows
+// checks only the marks, and replaces the receipt.
+func (l *Ledger) lossesForRequest(ctx context.Context, c comparison) (map[string]int64, error) {
+	if l.audited {
+		return l.markLosses(ctx, c, time.Now())
+	}
+	missing, _ := c.missing(time.Now())
+	return missing, nil
+}
+
 // checkWitness records a loss if f describes this ledger and its witness is gone. Call it before reinserting retained changes.
 // They may include the witness, which would hide the loss of everything before it.
 func (l *Ledger) checkWitness(ctx context.Context, f Fingerprint) error {
 	if id, err := l.db.ID(); err != nil || id != f.ID {
 		return err
 	}
+	f.Receipt = "" // it is about to be reinserted
 	var t Transaction
 	c := t.addComparison(f)
 	if err := l.db.Run(ctx, t); err != nil {
@@ -144,7 +181,8 @@ func (l *Ledger) checkWitness(ctx context.Context, f Fingerprint) error {
 }
 
 // Audit compares the ledger with the expected fingerprint. It records a loss in the ledger, so that all nodes report
-// [checkout.ErrIncomplete] until [Ledger.Join] or [Ledger.Accept]. lag is how much a failover may lose without an alarm.
+// [checkout.ErrIncomplete] until [Ledger.Join] or [Ledger.Accept]. lag is how far a failover may go back.
+// Within the lag, only the loss of [Fingerprint.Receipt] counts, and only until a process reinserts it.
 func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (Audit, error) {
 	var t Transaction
 	c := t.addComparison(l.Expected())
@@ -159,7 +197,11 @@ func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (A
 	if err != nil {
 		return Audit{}, err
 	}
-	latest := max(as[int64](first(opened.Rows)), as[int64](first(sold.Rows)))
+	if err := l.resolveReinserted(ctx, missing); err != nil {
+		return Audit{}, err
+	}
+	lastSale := as[int64](first(sold.Rows))
+	latest := max(as[int64](first(opened.Rows)), lastSale)
 	found := Fingerprint{ID: c.ledgerID(), Latest: min(latest, millis(now))} // another node's clock may have been ahead
 	// Only a durable checkout is a witness: a failover may drop one whose opening was never acknowledged.
 	if asWitness(witness.Rows) == c.expected.Witness || l.runConfirmed(ctx, Transaction{witness}) == nil {
@@ -167,7 +209,28 @@ func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (A
 	} else if found.ID == c.expected.ID {
 		found.Witness = c.expected.Witness
 	}
-	return Audit{Found: found, Missing: slices.Sorted(maps.Keys(missing))}, nil
+	if found.ID == c.expected.ID {
+		found.Receipt = c.expected.Receipt
+	}
+	found.Receipt = l.confirmReceipt(ctx, found.Receipt)
+	l.lastAudit.Store(&auditedSales{found.Receipt, lastSale})
+	return Audit{Found: found, Missing: ledgersOf(missing)}, nil
+}
+
+// auditedSales is what an audit saw of the latest sales. While it stays the same, the receipt needs no further check.
+type auditedSales struct {
+	receipt  string
+	lastSale int64 // Unix milliseconds
+}
+
+// ledgersOf returns the sorted ids of the ledgers that have the given losses.
+func ledgersOf(missing map[string]int64) (ids []string) {
+	for name := range missing {
+		id, _ := splitLoss(name)
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // Accept records that the checkouts lost so far will not be restored, including losses that no node has noticed yet. It reports
@@ -196,7 +259,10 @@ func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) 
 	if err := l.runConfirmed(ctx, t); err != nil {
 		return checkout.Row{}, err
 	}
-	missing, _ := c.missing(time.Now())
+	missing, err := l.lossesForRequest(ctx, c)
+	if err != nil {
+		return checkout.Row{}, err
+	}
 	if len(found.Rows) == 0 {
 		if pending || len(missing) > 0 {
 			return checkout.Row{}, checkout.ErrIncomplete

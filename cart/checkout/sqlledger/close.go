@@ -57,7 +57,7 @@ func (l *Ledger) compete(
 		}
 		var t Transaction
 		taken, holder := t.addTaken(s), t.add(saleArgs(s), selectHolder)
-		checkHolds := l.addHoldCheck(&t, s.Holds, nil)
+		checkHolds := l.addHoldCheck(ctx, &t, s.Holds, nil)
 		row, err = l.runAndGet(ctx, t, s.ID)
 		if err != nil || isFinal(row.State) {
 			return row.Head, checkout.ID{}, err
@@ -106,7 +106,7 @@ func (t *Transaction) addClaims(s checkout.Sale, args Args, where string) {
 func (l *Ledger) decide(ctx context.Context, t Transaction, id checkout.ID, now time.Time) (checkout.Row, error) {
 	row, err := l.runAndGet(ctx, t, id)
 	if err == nil {
-		l.noteChange(now)
+		l.noteChange(row.Head, now)
 	}
 	return row, err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
@@ -102,7 +101,7 @@ func (t *Transaction) addUsage(key hold.Hash, threshold int64, carts []rules.ID)
 
 // addHoldCheck is like addUsage, but its result is a [hold.UnavailableError] unless all holds fit. While checkouts are
 // missing, the counters may be too low, so the result is errHoldsPaused.
-func (l *Ledger) addHoldCheck(t *Transaction, holds []hold.Hold, carts []rules.ID) (result func() error) {
+func (l *Ledger) addHoldCheck(ctx context.Context, t *Transaction, holds []hold.Hold, carts []rules.ID) (result func() error) {
 	if len(holds) == 0 {
 		return func() error { return nil }
 	}
@@ -112,7 +111,11 @@ func (l *Ledger) addHoldCheck(t *Transaction, holds []hold.Hold, carts []rules.I
 		usages[i] = t.addUsage(h.Hash, h.Limit-h.Quantity, carts)
 	}
 	return func() error {
-		if missing, _ := c.missing(time.Now()); len(missing) > 0 {
+		missing, err := l.lossesForRequest(ctx, c)
+		if err != nil {
+			return err
+		}
+		if len(missing) > 0 {
 			return errHoldsPaused
 		}
 		var shortages []hold.Shortage
@@ -140,7 +143,7 @@ func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, err
 	}
 	var t Transaction
 	startable := t.add(Args{"id": s.ID[:], "now": millis(s.Now)}, "SELECT 1 "+ifStartable)
-	checkHolds := l.addHoldCheck(&t, s.Holds, nil)
+	checkHolds := l.addHoldCheck(ctx, &t, s.Holds, nil)
 	if err := l.db.Run(ctx, t); err != nil {
 		return false, err
 	}
@@ -150,7 +153,7 @@ func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, err
 // CheckHolds implements [hold.Ledger]. It is not part of the stable API.
 func (l *Ledger) CheckHolds(ctx context.Context, holds []hold.Hold, carts []rules.ID) error {
 	var t Transaction
-	result := l.addHoldCheck(&t, holds, carts)
+	result := l.addHoldCheck(ctx, &t, holds, carts)
 	if err := l.db.Run(ctx, t); err != nil {
 		return err
 	}

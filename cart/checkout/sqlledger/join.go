@@ -93,15 +93,20 @@ func (l *Ledger) marksAfterJoin(ctx context.Context, from *Ledger) (t Transactio
 	}
 	// The mark of the loss may be later than now, if a node's clock is ahead of this one.
 	t.addMark(markRestored+source.ledgerID(), max(millis(time.Now()), asMarks(target.marks.Rows)[markMissing+source.ledgerID()]))
+	for name, through := range asMarks(target.marks.Rows).missing() {
+		if ledger, receipt := splitLoss(name); ledger == source.ledgerID() && receipt != "" {
+			t.addMark(markRestored+name, through)
+		}
+	}
 	inherited := asMarks(source.marks.Rows)
 	for _, name := range slices.Sorted(maps.Keys(inherited)) {
 		if name == markMerged || strings.HasPrefix(name, markRestored) {
 			t.addMark(name, inherited[name])
 		}
 	}
-	for ledger, through := range inherited.missing() {
-		if ledger != target.ledgerID() {
-			t.addMark(markMissing+ledger, through)
+	for name, through := range inherited.missing() {
+		if ledger, _ := splitLoss(name); ledger != target.ledgerID() {
+			t.addMark(markMissing+name, through)
 		}
 	}
 	return t, nil

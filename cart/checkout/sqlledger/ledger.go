@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/checkout"
@@ -24,11 +25,13 @@ type Options struct {
 
 // Ledger implements [checkout.Ledger], which documents the guarantees of its methods. It is safe for concurrent use.
 type Ledger struct {
-	db       Database
-	webhooks bool
-	retained *Retained
-	expected expectation
-	senders  senderWatch
+	db        Database
+	webhooks  bool
+	audited   bool
+	retained  *Retained
+	expected  expectation
+	senders   senderWatch
+	lastAudit atomic.Pointer[auditedSales]
 }
 
 var (
@@ -44,7 +47,8 @@ var (
 // New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations, payment
 // attempts and erasures to it.
 func New(db Database, opts Options, retained *Retained) *Ledger {
-	l := &Ledger{db: db, webhooks: opts.Webhooks, retained: cmp.Or(retained, new(Retained)), expected: expectation{pending: opts.Audited}}
+	l := &Ledger{db: db, webhooks: opts.Webhooks, audited: opts.Audited, retained: cmp.Or(retained, new(Retained))}
+	l.expected.pending = opts.Audited
 	l.retained.owner.Store(l)
 	return l
 }

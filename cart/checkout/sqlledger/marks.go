@@ -40,7 +40,7 @@ func (m marks) resolved(ledger string, through int64) bool {
 	return max(m[markRestored+ledger], m[markAccepted]) >= through
 }
 
-// missing returns the losses that were neither restored nor accepted, by the id of the ledger.
+// missing returns the losses that were neither restored nor accepted, by the id of the ledger or a [recentLoss].
 func (m marks) missing() map[string]int64 {
 	missing := make(map[string]int64)
 	for name, through := range m {

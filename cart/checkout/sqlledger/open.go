@@ -116,6 +116,6 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 		return checkout.Inserted{}, checkout.ErrErased
 	}
 	row := asRow(found.Rows[0])
-	l.noteChange(now)
+	l.noteChange(checkout.Head{}, now)
 	return checkout.Inserted{Row: row, Created: row.ID == o.Row.ID}, nil
 }

@@ -29,6 +29,7 @@ type Retained struct {
 
 	mu                    sync.Mutex
 	ledgerID              string      // of the ledger that last had all decisions
+	receipt               string      // the newest among the decisions
 	decisions             []*decision // oldest first
 	bySubject             map[Subject]*decision
 	bytes, replaced       int       // replaced counts the decisions that a later one has replaced
@@ -143,6 +144,7 @@ func (r *Retained) add(d *decision) {
 		r.replaced++
 	}
 	r.bySubject[d.Subject] = d
+	r.receipt = newerReceipt(r.receipt, receiptOf(d.row.Head))
 	d.since = time.Now()
 	r.decisions = append(r.decisions, d)
 	for r.bytes += d.size(); r.bytes > maxRetained; r.dropOldestLocked() {
@@ -166,6 +168,15 @@ func (r *Retained) dropOldestLocked() {
 	}
 	r.decisions[0] = nil
 	r.decisions = r.decisions[1:]
+	if len(r.decisions) == 0 {
+		r.receipt = ""
+	}
+}
+
+func (r *Retained) newestReceipt() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.receipt
 }
 
 // copyOfLocked copies the decisions that were not replaced, for use without the lock.
@@ -344,6 +355,9 @@ func (r *Retained) report(j *Joined) {
 	r.reinstated += int64(j.Checkouts)
 	r.soldTwice += int64(len(j.SoldTwice))
 }
+
+// Len returns the number of retained changes.
+func (r *Retained) Len() int64 { return r.stats().Retained }
 
 func (r *Retained) stats() Stats {
 	r.mu.Lock()

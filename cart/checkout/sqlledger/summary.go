@@ -2,8 +2,6 @@ package sqlledger
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"cartd/cart/checkout"
@@ -107,9 +105,24 @@ func (p Polled) AuditSummary(now time.Time) (_ Audit, ok bool) {
 		return Audit{}, false
 	}
 	replaced := f.ID != s.id && f.Latest > 0
-	if replaced || f.Witness != s.newest {
+	if replaced || f.Witness != s.newest || p.receiptNeedsAudit(s, f.Receipt) {
 		return Audit{}, false
 	}
-	found := Fingerprint{ID: s.id, Latest: min(max(s.newest.Created, s.lastSale), millis(now)), Witness: f.Witness}
-	return Audit{Found: found, Missing: slices.Sorted(maps.Keys(s.marks.missing()))}, true
+	found := Fingerprint{ID: s.id, Latest: min(max(s.newest.Created, s.lastSale), millis(now)), Witness: f.Witness, Receipt: f.Receipt}
+	return Audit{Found: found, Missing: ledgersOf(s.marks.missing())}, true
+}
+
+// receiptNeedsAudit reports whether a receipt may have been reinserted, superseded or lost since the last full audit.
+func (p Polled) receiptNeedsAudit(s *Summary, expected string) bool {
+	for name := range s.marks.missing() {
+		if _, receipt := splitLoss(name); receipt != "" {
+			return true
+		}
+	}
+	if p.nextReceipt(expected) != expected {
+		return true
+	}
+	last := p.lastAudit.Load()
+	checked := last != nil && *last == auditedSales{expected, s.lastSale}
+	return expected != "" && !checked
 }
