@@ -84,6 +84,25 @@ func TestSavedSales(t *testing.T) {
 		n.Equal("the erased customer's unsold checkout", n.Get(cancelled), checkout.Row{})
 	})
 
+	scenario("options", func(t *testing.T, url string) {
+		const goods = "without options"
+		peer := open(t, url, Options{})
+		opts := runAndStop(t, url, func(n node) {
+			for _, eraser := range []node{n, peer} {
+				row := n.Buy(ledgertest.Fresh("eve")).Row
+				row.Goods = []byte(goods)
+				n.Check(eraser.l.EraseOptions(t.Context(), row))
+				eraser.Erase("eve")
+			}
+			n.await("both sales and erasures are retained", func() bool { return n.stats().Retained == 4 })
+		})
+		saved, err := salesfile.Read[sqlledger.Fingerprint](peer.files(opts)[0])
+		peer.Check(err)
+		for _, row := range saved.Checkouts {
+			peer.Equal("the saved options are erased", string(row.Goods) == goods, true)
+		}
+	})
+
 	scenario("moved", func(t *testing.T, url string) {
 		opts := runAndStop(t, url, func(n node) { n.Buy(ledgertest.Fresh("")) })
 		execute(t, url, truncateAll)

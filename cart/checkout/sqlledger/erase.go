@@ -126,7 +126,11 @@ func (l *Ledger) EraseCheckouts(ctx context.Context, ids []checkout.ID, now time
 func (l *Ledger) EraseOptions(ctx context.Context, row checkout.Row) error {
 	var t Transaction
 	t.add(Args{"id": row.ID[:], "goods": row.Goods}, replaceGoods)
-	return l.runConfirmed(ctx, t)
+	if err := l.runConfirmed(ctx, t); err != nil {
+		return err
+	}
+	l.retained.updateGoods(row.ID, row.Goods)
+	return nil
 }
 
 // EraseAbandoned implements [checkout.SelectiveEraser].

@@ -105,13 +105,25 @@ func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) e
 	r.mu.Unlock()
 	for page := range slices.Chunk(unretained, perQuery) {
 		ids := make([]checkout.ID, len(page))
+		var erased []rules.ID
 		for i, s := range page {
 			ids[i] = s.ID
+			if s.Erased {
+				erased = append(erased, s.ID)
+			}
 		}
 		var t Transaction
 		found := t.add(Args{"ids": list(ids)}, selectRows+"WHERE id IN @ids")
+		goods := new(Statement)
+		if len(erased) > 0 {
+			goods = t.add(Args{"erased": list(erased)},
+				"SELECT id, (SELECT goods"+itsOffer+") FROM cartd_ledger_checkouts WHERE id IN @erased OR cart IN @erased")
+		}
 		if err := db.Run(ctx, t); err != nil {
 			return err
+		}
+		for _, row := range goods.Rows { // options are erased before the rest
+			r.updateGoods(asID(row[0]), as[[]byte](row[1]))
 		}
 		rows := make(map[Subject]checkout.Row)
 		for _, row := range asRows(found.Rows) {
@@ -126,6 +138,16 @@ func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) e
 		}
 	}
 	return nil
+}
+
+// updateGoods replaces the goods of a checkout if it is retained, so that erased options are neither saved nor reinserted.
+func (r *Retained) updateGoods(id checkout.ID, goods []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if d := r.bySubject[Subject{ID: id}]; d != nil {
+		r.bytes += len(goods) - len(d.row.Goods)
+		d.row.Goods = goods
+	}
 }
 
 func (r *Retained) add(d *decision) {
