@@ -118,6 +118,7 @@ func figures(t *testing.T) []figure {
 		{"caches up to {32 MiB}", "internal/jwtauth", "cacheBytes"},
 		{"checkouts wait for {1 s}", "cart/checkout", "DefaultTimeout"},
 		{"`connect_timeout` in the URL | {5 s}", "cart/postgres", "sidecarConnectTimeout"},
+		{"recording events for {an hour}", "cart/checkout/sqlledger", "forgetSendersAfter"},
 		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "slowRequest"},
