@@ -456,7 +456,7 @@ groups:
           severity: critical
         annotations:
           summary: "The ledger of {{ $labels.instance }} is missing checkouts"
-          description: "The ledger was emptied, replaced or rolled back. Requests for unknown checkouts return 503 until you restore it or accept the loss."
+          description: "The ledger was emptied, replaced or rolled back. Requests for unknown checkouts and for new holds return 503 until you restore it or accept the loss."
           runbook_url: docs/operations.md#the-ledger-is-lost
 
       - alert: CartdSoldTwice
