@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 )
@@ -45,7 +46,9 @@ func (s *Server) authorize(next http.Handler) http.Handler {
 type audience uint8
 
 const (
-	cartHolders    audience = iota // callers with access to the cart
+	nobody         audience = iota // a row that names no audience
+	unchecked                      // anyone, without authentication or limits
+	cartHolders                    // callers with access to the cart
 	holdersOrAdmin                 // the same, or an admin key
 	holdersOrStaff                 // the same, or an admin or support key
 	guests                         // any caller except a customer
@@ -56,33 +59,6 @@ const (
 	backEnds                       // a storefront or admin key that is sent as a Bearer token
 	anyKey                         // any API key that is sent as a Bearer token
 )
-
-func audienceOf(r *http.Request) audience {
-	if createsCart(r) {
-		return guests
-	}
-	switch r.Pattern {
-	case cartsRoute, explanationRoute, checkoutsRoute:
-		return staff
-	case customerRoute, guestsRoute, eraseRoute:
-		return backOffice
-	case myCartRoute, mergeRoute:
-		return customers
-	case completeRoute, tokensRoute, paymentsRoute, paymentRoute, linkRoute:
-		return storefront
-	case holdsRoute:
-		return backEnds
-	case failRoute:
-		return anyKey
-	}
-	if isRead(r) || r.Pattern == cartRoute+ticketsPath {
-		return holdersOrStaff
-	}
-	if r.Pattern == cartRoute && r.Method == http.MethodDelete {
-		return holdersOrAdmin
-	}
-	return cartHolders
-}
 
 // scopes returns the scopes that permit a's routes. An API key needs any one of them.
 func (a audience) scopes() Scopes {
@@ -108,9 +84,11 @@ func (a audience) requiredKey() string {
 
 // checkRoute returns a 401 or 403 problem if the caller may not use r's route, and nil otherwise.
 func (c *caller) checkRoute(r *http.Request) error {
-	to := audienceOf(r)
+	to := endpointOf(r).audience
 	loggedIn := c.customer != ""
 	switch {
+	case to == nobody:
+		return errors.New("api: the route has no audience")
 	case c.isBackEnd() && !c.hasScope(to.scopes()):
 		return &problem{kind: forbidden, detail: "the API key's scope (" + c.scopes.String() + ") does not permit this request"}
 	case to == guests && loggedIn:

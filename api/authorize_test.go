@@ -1,26 +1,8 @@
 package api
 
 import (
-	"net/http"
 	"testing"
-
-	"github.com/go-chi/chi/v5"
 )
-
-// TestAccessMatrix takes its routes from the OpenAPI document, so an undocumented route would escape it.
-func TestAddedRoutesAreDocumented(t *testing.T) {
-	mux, documented := chi.NewRouter(), routes()
-	new(Server).addRoutes(mux)
-	err := chi.Walk(mux, func(method, pattern string, _ http.Handler, _ ...func(http.Handler) http.Handler) error {
-		if documented[method+" "+pattern] == nil {
-			t.Errorf("%s %s is not in openapi.yaml", method, pattern)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestSupportSeesNoPrivateMetadata(t *testing.T) {
 	m, c := openPricedShop(t)

@@ -203,7 +203,7 @@ func (c *caller) checkAgent(r *http.Request) error {
 			kind:   forbidden,
 			detail: "the Shopper scheme requires an API key with the storefront scope, but this key's scope is " + c.agent.String(),
 		}
-	case !namesShopper(r) && !createsCart(r):
+	case !namesShopper(r) && endpointOf(r).stores != newCart:
 		return &problem{kind: notAllowed, detail: "without Cart-Token or Cart-Customer, a Shopper request can only create a cart"}
 	}
 	return nil

@@ -76,13 +76,18 @@ var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 // next receives the body as a bufferedBody, unless the body is absent or its declared length is too large.
 func (s *Server) bufferBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength == 0 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		kind := endpointOf(r).body
 		limit := int64(maxBody)
-		if r.Pattern == openRoute && contentEncoding(r) == "" {
+		if kind == bodyOfOpening && contentEncoding(r) == "" {
 			limit = maxForeignBody
 		}
 		// readBody rejects an oversized body without reading it. A quote ignores a foreign body of any size.
-		tooLarge := r.ContentLength > limit && r.Pattern != quoteRoute
-		if r.ContentLength == 0 || tooLarge {
+		tooLarge := r.ContentLength > limit && kind != bodyOfQuote
+		if tooLarge {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -28,7 +28,7 @@ func (s *Server) deadline(r *http.Request) (context.Context, context.CancelFunc)
 // more time if that timeout was raised.
 func (s *Server) timeoutOf(r *http.Request) time.Duration {
 	timeout := s.timeout + s.shopWait(r)
-	if s.checkouts != nil && s.checkouts.Timeout() > checkout.DefaultTimeout && usesLedger(r) {
+	if s.checkouts != nil && s.checkouts.Timeout() > checkout.DefaultTimeout && endpointOf(r).needs(theLedger) {
 		timeout += 2 * (s.checkouts.Timeout() - checkout.DefaultTimeout)
 	}
 	return timeout
@@ -36,8 +36,7 @@ func (s *Server) timeoutOf(r *http.Request) time.Duration {
 
 // shopWait returns how long r may wait for the shop's endpoints to quote a cart, or 0 if it does not.
 func (s *Server) shopWait(r *http.Request) time.Duration {
-	quotesCart := r.Pattern == quoteRoute || r.Pattern == openRoute
-	if s.quotes == nil || !quotesCart {
+	if s.quotes == nil || !endpointOf(r).needs(theShop) {
 		return 0
 	}
 	return s.quotes.Wait()
@@ -46,22 +45,10 @@ func (s *Server) shopWait(r *http.Request) time.Duration {
 // catalogWait returns how long r may wait for the shop's catalog to price an add, or 0 if it does not. The standard
 // timeout allows for this.
 func (s *Server) catalogWait(r *http.Request) time.Duration {
-	switch r.Pattern {
-	case cartsRoute, lineItemsRoute, lineItemRoute, operationsRoute, mergeRoute:
-		if s.service != nil && s.service.WritesAskShop() && hasBody(r) {
-			return cart.CatalogWait
-		}
+	if s.service != nil && s.service.WritesAskShop() && endpointOf(r).needs(theCatalog) {
+		return cart.CatalogWait
 	}
 	return 0
-}
-
-func usesLedger(r *http.Request) bool {
-	switch r.Pattern {
-	case openRoute, checkoutsRoute, checkoutRoute, completeRoute, cancelRoute, paymentsRoute, paymentRoute, failRoute,
-		eraseRoute, customerRoute, linkRoute, guestsRoute:
-		return true
-	}
-	return false
 }
 
 // writeContext is the context of a write. It combines a deadline that many writes share with the values of the write's

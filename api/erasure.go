@@ -115,13 +115,3 @@ func (s *Server) eraseCheckout(w http.ResponseWriter, r *http.Request) {
 	}
 	writeJSON(w, r, http.StatusOK, CheckoutJSON(c))
 }
-
-// mayErasePurgedCart reports whether r may be a back end's request to erase a cart.
-func mayErasePurgedCart(r *http.Request) bool {
-	return erasesCart(r) && r.Header.Get("Cart-Token") == ""
-}
-
-// erasesCart reports whether r is a request to erase a cart.
-func erasesCart(r *http.Request) bool {
-	return r.Method == http.MethodDelete && r.Pattern == cartRoute
-}

@@ -49,13 +49,13 @@ func newFieldFinder(names []string) *fieldFinder {
 // be read in full is foreign only to a quote, whose response shows the lines that it covers.
 func hasForeignBody(r *http.Request) bool {
 	buffered, ok := r.Body.(*bufferedBody)
-	switch {
-	case r.Pattern == quoteRoute && !ok:
+	switch kind := endpointOf(r).body; {
+	case kind == bodyOfQuote && !ok:
 		return true
-	case r.Pattern == quoteRoute:
+	case kind == bodyOfQuote:
 		body, _ := decompress(buffered.Bytes(), contentEncoding(r))
 		return !quoteFinder.inBody(body, r.Header.Get("Content-Type"))
-	case r.Pattern == openRoute && ok && buffered.Len() <= maxBody:
+	case kind == bodyOfOpening && ok && buffered.Len() <= maxBody:
 		body, complete := decompress(buffered.Bytes(), contentEncoding(r))
 		return complete && !openingFinder.inBody(body, r.Header.Get("Content-Type"))
 	}

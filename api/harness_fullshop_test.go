@@ -113,7 +113,7 @@ func (m *fullShop) forShopper(more ...string) []string {
 // credentialsFor returns the headers of the least privileged caller that may use route.
 func (m *fullShop) credentialsFor(route string, c scene) []string {
 	method, pattern, _ := strings.Cut(route, " ")
-	switch audienceOf(&http.Request{Method: method, Pattern: pattern}) {
+	switch endpointOf(&http.Request{Method: method, Pattern: pattern}).audience {
 	case staff:
 		return m.support
 	case backOffice:

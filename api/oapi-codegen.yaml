@@ -14,8 +14,12 @@ output-options:
   additional-initialisms: [SKU]
   prefer-skip-optional-pointer-on-container-types: true
   exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent, CartMergedEvent]
-  # ServerInterface must not gain methods, because other programs may implement it. addRoutes registers these.
-  exclude-operation-ids: [QuoteCart, CreateToken, StartPayment, UpdatePayment, FailPayment, EraseCheckout, MergeCustomer, GetHoldUsage, ExportGuest, EraseGuest]
+  # ServerInterface must not gain methods, because other programs may implement it. So this list never changes.
+  include-operation-ids: [
+    CreateCart, ListCarts, GetCart, UpdateCart, EraseCart, AddLineItem, ClearLineItems, UpdateLineItem, RemoveLineItem,
+    PutDiscountCode, RemoveDiscountCode, ApplyOperations, FollowCart, CreateTicket, ExplainCart, OpenCheckout, ListCheckouts,
+    GetCheckout, CompleteCheckout, CancelCheckout, GetMyCart, MergeCart, ExportCustomer, EraseCustomer, GetOpenAPI,
+    GetReadiness]
   overlay:
     path: oapi-codegen.overlay.yaml
   # The default template writes a package comment, which go doc would show above the one in doc.go.

@@ -65,14 +65,15 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				client = shopperAddr(r)
 			}
 			made, size := 0, footprint(r)
-			if createsCart(r) {
+			stores := endpointOf(r).stores
+			if stores == newCart {
 				made = 1
 			}
 			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
 			if forCarts == 0 && forSpace == 0 {
 				next.ServeHTTP(w, r)
 				if x := w.(*exchange); x.status < http.StatusBadRequest { // observe always runs first
-					if r.Pattern == openRoute && x.status == http.StatusCreated { // the ledger stores a copy of the cart
+					if stores == copyOfCart && x.status == http.StatusCreated {
 						size += int(x.bytes)
 					}
 					now = time.Now()
@@ -102,7 +103,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 // usesStorage reports whether r may add data to the store. Removals and erasures do not, so they still work for a
 // client that is over its quota.
 func usesStorage(r *http.Request) bool {
-	return hasBody(r) || r.Method == http.MethodPut
+	e := endpointOf(r)
+	return e.body != noBody || e.stores != onlyBody
 }
 
 // Upper estimates of the bytes that a write stores in addition to its request body.

@@ -100,7 +100,7 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id rules.I
 	case named != "":
 		id, _ = rules.ParseID(named) // a malformed ID becomes zero, as in Server.request
 		return id, true
-	case r.Pattern == myCartRoute:
+	case endpointOf(r).ofMyCart:
 		currency, err := currencyOf(r)
 		if err == nil {
 			id, err = s.service.LikelyCart(callerOf(w).customer, currency)
@@ -148,7 +148,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	if y.usesDefault { // the owner may have a different default
 		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
-	if hasBody(r) {
+	if endpointOf(r).body != noBody {
 		content, err := readBody(r)
 		if err != nil {
 			y.err = err
@@ -171,15 +171,6 @@ func normalizeHeaders(h http.Header) {
 	for _, name := range []string{"If-Match", "If-None-Match"} {
 		h[name] = slices.Collect(entityTags(h[name]))
 	}
-}
-
-// hasBody reports whether r's route takes a request body. On other routes, the owner ignores the body.
-func hasBody(r *http.Request) bool {
-	switch r.Pattern {
-	case cartRoute + ticketsPath, tokensRoute, cancelRoute, paymentsRoute, failRoute:
-		return false
-	}
-	return r.Method == http.MethodPost || r.Method == http.MethodPatch
 }
 
 // request gives r the headers and body of the forwarded request, and returns r.
@@ -215,7 +206,7 @@ func (y *relay) attemptTimeout() time.Duration {
 	timeout := (y.server.timeoutOf(y.in) - shop) / 4
 	durability := y.header.Get("Cart-Durability")
 	extraDurability := durability != "" && durability != "default" && durability != twoZones
-	if extraDurability || usesLedger(y.in) || shop > 0 {
+	if extraDurability || endpointOf(y.in).needs(theLedger) || shop > 0 {
 		timeout *= 3
 	}
 	if shop > 0 {

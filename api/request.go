@@ -57,5 +57,3 @@ func singleHeader(r *http.Request, name string) (value string, ok bool, err erro
 
 // isRead reports whether r is a GET or HEAD request.
 func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
-
-func createsCart(r *http.Request) bool { return r.Method == http.MethodPost && r.Pattern == cartsRoute }

@@ -135,13 +135,10 @@ func New(o Options) http.Handler {
 			s.fail(w, r, &problem{kind: malformedRequest, detail: err.Error()})
 		},
 	})
-	s.addRoutes(mux.With(direct...))
-	mux.With(streams...).Get("/v1/carts/{cart_id}/events", func(w http.ResponseWriter, r *http.Request) {
+	s.addRoutes(mux, direct)
+	mux.With(streams...).Get(eventsRoute, func(w http.ResponseWriter, r *http.Request) {
 		s.FollowCart(w, r, cartIDOf(r))
 	})
-	// These routes bypass authentication and all limits.
-	mux.Get("/readyz", s.GetReadiness)
-	mux.Get("/openapi.yaml", s.GetOpenAPI)
 	s.observer.registerRoutes(mux)
 	return front.Handler(shortcut(
 		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.GetCart(w, r, cartIDOf(r)) }),
@@ -150,52 +147,19 @@ func New(o Options) http.Handler {
 	))
 }
 
-// addRoutes registers the routes that are not part of [ServerInterface], which must not gain methods.
-func (s *Server) addRoutes(router chi.Router) {
-	router.Post(quoteRoute, s.quoteCart)
-	router.Post(tokensRoute, s.createToken)
-	router.Post(paymentsRoute, s.startPayment)
-	router.Patch(paymentRoute, s.updatePayment)
-	router.Post(failRoute, s.failPayment)
-	router.Post(eraseRoute, s.eraseCheckout)
-	router.Post(linkRoute, s.mergeCustomer)
-	router.Get(guestsRoute, s.exportGuest)
-	router.Delete(guestsRoute, s.eraseGuest)
-	router.Get(holdsRoute, s.getHoldUsage)
+// addRoutes registers the [endpoints] that name their handlers.
+func (s *Server) addRoutes(mux chi.Router, guards chi.Middlewares) {
+	for _, e := range endpoints {
+		if e.handle == nil {
+			continue
+		}
+		router := mux
+		if e.audience != unchecked {
+			router = mux.With(guards...)
+		}
+		router.MethodFunc(e.method, e.pattern, func(w http.ResponseWriter, r *http.Request) { e.handle(s, w, r) })
+	}
 }
-
-const (
-	cartsPath     = "/v1/carts/"
-	lineItemsPath = "/line-items"
-	ticketsPath   = "/events/tickets"
-)
-
-// Route patterns that middleware needs to distinguish.
-const (
-	cartsRoute       = "/v1/carts"
-	cartRoute        = cartsPath + "{cart_id}"
-	lineItemsRoute   = cartRoute + lineItemsPath
-	lineItemRoute    = lineItemsRoute + "/{line_item_id}"
-	operationsRoute  = cartRoute + "/operations"
-	quoteRoute       = cartRoute + "/quote"
-	tokensRoute      = cartRoute + "/tokens"
-	explanationRoute = cartRoute + "/explanation"
-	myCartRoute      = "/v1/me/cart"
-	mergeRoute       = myCartRoute + "/merge"
-	customerRoute    = "/v1/customers/{customer_id}"
-	linkRoute        = customerRoute + "/merge"
-	guestsRoute      = "/v1/guests"
-	openRoute        = cartRoute + "/checkout"
-	checkoutsRoute   = "/v1/checkouts"
-	checkoutRoute    = checkoutsRoute + "/{checkout_id}"
-	completeRoute    = checkoutRoute + "/complete"
-	cancelRoute      = checkoutRoute + "/cancel"
-	eraseRoute       = checkoutRoute + "/erase"
-	paymentsRoute    = checkoutRoute + "/payments"
-	paymentRoute     = paymentsRoute + "/{attempt}"
-	failRoute        = paymentRoute + "/fail"
-	holdsRoute       = "/v1/holds"
-)
 
 // shortcut dispatches the two most common requests, reading a cart and adding a line, directly to read and add. This
 // avoids the router's allocations and the reflection in the generated parameter binding. All other requests go to

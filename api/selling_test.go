@@ -255,7 +255,7 @@ func TestPlainAddIsNotParsedForNewFields(t *testing.T) {
 	body := new(bufferedBody)
 	body.WriteString(`{"sku":"adjustable-desk","options":{"name":"Ren\u00e9"}}`)
 	r.Body = body
-	if n := testing.AllocsPerRun(10, func() { usesSelling(r) }); n != 0 {
+	if n := testing.AllocsPerRun(10, func() { wireOfAll(r) }); n != 0 {
 		t.Errorf("got %v allocations, want 0", n)
 	}
 }

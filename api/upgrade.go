@@ -23,7 +23,8 @@ type addition struct {
 	localOnly bool
 }
 
-// additions lists the features that were added after version 0.1.0.
+// additions lists the headers and values that were added after version 0.1.0. Routes, fields and parameters are in
+// [endpoints].
 var additions = []addition{
 	// A client cannot choose the format of its context, and may still hold one from before a node was rolled back.
 	{wire: rules.WireCheckpoints, localOnly: true, asks: func(r *http.Request) bool {
@@ -33,30 +34,10 @@ var additions = []addition{
 		return rules.IsDated(r.Header.Get("Cart-Context")) || rules.IsDated(r.Header.Get("Last-Event-Id"))
 	}},
 	{wire: rules.WireRules, localOnly: true, asks: needsNewRules},
-	{wire: rules.WireCustomers, asks: func(r *http.Request) bool { return isNewRoute(r) || namesCustomer(r) || namesRegions(r) }},
-	// Older nodes check no prices, know no totals and ignore payment attempts.
-	{wire: rules.WireSelling, localOnly: true, asks: usesLedger},
-	{wire: rules.WireSelling, asks: usesSelling},
-	// Older nodes leave the checkouts of a purged cart as they are.
-	{wire: rules.WireSelling, localOnly: true, asks: mayErasePurgedCart},
-	{wire: wire.Orders, asks: namesQuote},
-	// Older nodes erase a paid order's address before the shop has it, and keep only the latest payment's reference.
-	{wire: wire.Orders, localOnly: true, asks: func(r *http.Request) bool { return usesLedger(r) || erasesCart(r) }},
-	{wire: wire.Orders, asks: usesHoldPrice},
-	{wire: wire.Orders, asks: usesHolds},
-	{wire: wire.Orders, asks: usesSelection},
-	{wire: wire.Orders, asks: usesSupportSearch},
-	{wire: wire.Orders, localOnly: true, asks: needsLenientAddress},
+	{wire: rules.WireCustomers, asks: namesCustomer},
+	{wire: rules.WireCustomers, asks: namesRegions},
+	{wire: rules.WireSelling, asks: usesShopperScheme},
 	{wire: wire.Zones, localOnly: true, asks: namesZones},
-}
-
-// isNewRoute reports whether r's route was added in the release that introduced customers and checkouts.
-func isNewRoute(r *http.Request) bool {
-	switch r.Pattern {
-	case myCartRoute, mergeRoute, openRoute, checkoutRoute, completeRoute, cancelRoute:
-		return true
-	}
-	return audienceOf(r).staffOnly()
 }
 
 func namesRegions(r *http.Request) bool {
@@ -67,7 +48,7 @@ func namesRegions(r *http.Request) bool {
 // do not support yet.
 func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.ContainsFunc(additions, func(a addition) bool { return !a.localOnly && a.asks(r) && !s.service.AllKnow(a.wire) }) {
+		if needed := wireOfAll(r); needed > 0 && !s.service.AllKnow(needed) {
 			s.fail(w, r, &problem{
 				kind:   upgradePending,
 				detail: "this request uses a feature that some nodes do not support yet, so nothing was changed; retry after the upgrade",
@@ -76,6 +57,50 @@ func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// wireOfAll returns the wire version that all nodes must support for r, or 0.
+func wireOfAll(r *http.Request) uint64 {
+	e := endpointOf(r)
+	needed := e.since
+	for _, a := range additions {
+		if !a.localOnly && a.asks(r) {
+			needed = max(needed, a.wire)
+		}
+	}
+	for _, f := range e.fields {
+		if !f.localOnly && f.inBody(r) {
+			needed = max(needed, f.since)
+		}
+	}
+	for _, p := range e.parameters {
+		if !p.localOnly && p.inQuery(r) {
+			needed = max(needed, p.since)
+		}
+	}
+	return needed
+}
+
+// ledgerSince is the wire version that a node must support to use the ledger. Older nodes erase a paid order's address before
+// the shop has it, and keep only the latest payment's reference.
+const ledgerSince = wire.Orders
+
+// needsLaterOwner reports whether r uses a feature that a node of the given wire version cannot handle.
+func needsLaterOwner(r *http.Request, version uint64) bool {
+	e := endpointOf(r)
+	outdatedLedger := e.needs(theLedger) && version < ledgerSince
+	if outdatedLedger || version < max(e.since, e.ownerSince) {
+		return true
+	}
+	return slices.ContainsFunc(additions, func(a addition) bool { return version < a.wire && a.asks(r) }) ||
+		slices.ContainsFunc(e.fields, func(f newInput) bool { return version < f.since && f.inBody(r) }) ||
+		slices.ContainsFunc(e.parameters, func(p newInput) bool { return version < p.since && p.inQuery(r) })
+}
+
+func (in newInput) inBody(r *http.Request) bool { return hasField(r, in.list, in.names...) }
+
+func (in newInput) inQuery(r *http.Request) bool {
+	return slices.ContainsFunc(in.names, r.URL.Query().Has)
 }
 
 // Versioned is an optional interface for the owners that a [Forwarder] provides. It identifies owners that run an
@@ -88,40 +113,21 @@ type Versioned interface {
 // ownerSupports reports whether owner supports every feature that r uses, so that r can be forwarded to it.
 func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	v, ok := owner.(Versioned)
+	if !ok {
+		return true
+	}
 	writesToRegions := s.durability.Regions() != 0 && !isRead(r)
-	if ok && v.Wire() < rules.WireCustomers && writesToRegions {
+	if v.Wire() < rules.WireCustomers && writesToRegions {
 		return false // the owner cannot honor this node's multi-region default, which also applies during an upgrade
 	}
 	writesToZones := s.durability.NeedsZones() && !isRead(r)
-	if ok && v.Wire() < wire.Zones && writesToZones {
+	if v.Wire() < wire.Zones && writesToZones {
 		return false
 	}
-	if ok && v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
+	if v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
 		return false // the owner would not ask the shop's catalog
 	}
-	if ok && v.Wire() < wire.Orders && r.Pattern == quoteRoute {
-		return false // the owner would ignore the request's body, and the unit prices of the quote endpoint
-	}
-	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })
-}
-
-// usesHoldPrice reports whether r has the field hold_price.
-func usesHoldPrice(r *http.Request) bool {
-	switch r.Pattern {
-	case lineItemRoute, lineItemsRoute:
-		return hasField(r, "", "hold_price")
-	case cartsRoute:
-		return hasField(r, "line_items", "hold_price")
-	case operationsRoute:
-		return hasField(r, "operations", "hold_price")
-	}
-	return false
-}
-
-// needsLenientAddress reports whether r has an address, which an older node may reject or store without normalizing it.
-// A false positive is harmless: the request is then handled by a node that does not own the cart.
-func needsLenientAddress(r *http.Request) bool {
-	return r.Pattern == cartRoute && r.Method == http.MethodPatch && hasField(r, "", "shipping_address", "billing_address")
+	return !needsLaterOwner(r, v.Wire())
 }
 
 // Limits of version 0.1.0.
@@ -183,64 +189,6 @@ func isNewText(field, text string) bool {
 		return true
 	}
 	return strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control) })
-}
-
-// usesSelling reports whether r uses a route, field, filter or scheme that was added with quotes and payments.
-func usesSelling(r *http.Request) bool {
-	if usesShopperScheme(r) {
-		return true
-	}
-	switch r.Pattern {
-	case quoteRoute, tokensRoute, paymentsRoute, paymentRoute, failRoute, eraseRoute, linkRoute:
-		return true
-	case customerRoute:
-		return r.URL.Query().Has(eraseOptions)
-	case checkoutsRoute:
-		return slices.ContainsFunc(sellingFilters, r.URL.Query().Has)
-	case cartRoute:
-		return r.Method == http.MethodPatch && hasField(r, "", "shipping_address", "billing_address", "shipping_option")
-	case lineItemRoute:
-		return hasField(r, "", "unit_price", "adjustable")
-	case lineItemsRoute:
-		return hasField(r, "", "adjustable")
-	case cartsRoute:
-		return hasField(r, "line_items", "adjustable")
-	case operationsRoute:
-		return hasField(r, "operations", "adjustable")
-	case openRoute:
-		return hasField(r, "", openingFields...)
-	case completeRoute:
-		return hasField(r, "", "attempt")
-	}
-	return false
-}
-
-// namesQuote reports whether r opens a checkout with a quote_id.
-func namesQuote(r *http.Request) bool {
-	return r.Pattern == openRoute && hasField(r, "", "quote_id")
-}
-
-// usesHolds reports whether r reads holds, or opens a checkout with its own. Package checkout checks for other holds.
-func usesHolds(r *http.Request) bool {
-	opensWithHolds := r.Pattern == openRoute && hasField(r, "", "holds")
-	return opensWithHolds || r.Pattern == holdsRoute
-}
-
-// usesSelection reports whether r limits a quote or a checkout to some lines.
-func usesSelection(r *http.Request) bool {
-	takesSelection := r.Pattern == quoteRoute || r.Pattern == openRoute
-	return takesSelection && hasField(r, "", "line_item_ids")
-}
-
-// usesSupportSearch reports whether r finds carts or a guest by email, or checkouts by the state of their payment.
-func usesSupportSearch(r *http.Request) bool {
-	switch r.Pattern {
-	case cartsRoute:
-		return isRead(r) && r.URL.Query().Has("email")
-	case checkoutsRoute:
-		return r.URL.Query().Has("payment_state")
-	}
-	return r.Pattern == guestsRoute
 }
 
 // hasField reports whether r's body is an object with one of the named fields. If list is not empty, it inspects the

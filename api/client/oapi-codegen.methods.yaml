@@ -5,7 +5,11 @@ output: methods.gen.go
 generate:
   client: true
 output-options:
-  include-operation-ids: [QuoteCart, CreateToken, StartPayment, UpdatePayment, FailPayment, EraseCheckout, MergeCustomer, GetHoldUsage, ExportGuest, EraseGuest]
+  exclude-operation-ids: [
+    CreateCart, ListCarts, GetCart, UpdateCart, EraseCart, AddLineItem, ClearLineItems, UpdateLineItem, RemoveLineItem,
+    PutDiscountCode, RemoveDiscountCode, ApplyOperations, FollowCart, CreateTicket, ExplainCart, OpenCheckout, ListCheckouts,
+    GetCheckout, CompleteCheckout, CancelCheckout, GetMyCart, MergeCart, ExportCustomer, EraseCustomer, GetOpenAPI,
+    GetReadiness]
   name-normalizer: ToCamelCaseWithInitialisms
   overlay:
     path: oapi-codegen.overlay.yaml

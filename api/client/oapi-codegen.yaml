@@ -16,7 +16,11 @@ output-options:
   prefer-skip-optional-pointer-on-container-types: true
   exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent, CartMergedEvent]
   # The generated interfaces must not gain methods, because other programs mock them. See oapi-codegen.methods.yaml.
-  exclude-operation-ids: [QuoteCart, CreateToken, StartPayment, UpdatePayment, FailPayment, EraseCheckout, MergeCustomer, GetHoldUsage, ExportGuest, EraseGuest]
+  include-operation-ids: [
+    CreateCart, ListCarts, GetCart, UpdateCart, EraseCart, AddLineItem, ClearLineItems, UpdateLineItem, RemoveLineItem,
+    PutDiscountCode, RemoveDiscountCode, ApplyOperations, FollowCart, CreateTicket, ExplainCart, OpenCheckout, ListCheckouts,
+    GetCheckout, CompleteCheckout, CancelCheckout, GetMyCart, MergeCart, ExportCustomer, EraseCustomer, GetOpenAPI,
+    GetReadiness]
   overlay:
     path: oapi-codegen.overlay.yaml
   # The default template writes a package comment, which go doc would show above the one in doc.go.

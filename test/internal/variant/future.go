@@ -1,11 +1,11 @@
 package variant
 
 import (
+	"net/http"
 	"reflect"
 	"strconv"
 	"testing"
 
-	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/testutil/overlay"
 )
@@ -32,16 +32,11 @@ var futureEdits = []struct{ file, after, add string }{
 			e.event.Write(d, "` + FutureRegister + `", "` + FutureValue + `", false)
 			return d, nil
 		}`},
-	{"api/routes.go", "import (\n", importOf[replication.Member]() + importOf[rules.Step]()},
-	{"api/routes.go", "direct, streams := s.guards(o)\n", `
-		mux.With(direct...).Put(cartRoute+"` + FutureRoute + `", func(w http.ResponseWriter, r *http.Request) {
-			s.change(w, r, cartIDOf(r), rules.Step{Command: rules.Wrap{}})
-		});`},
-	{"api/routes.go", "", `
-		func init() {
-			asks := func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "` + FutureRoute + `") }
-			additions = append(additions, addition{wire: replication.MaxWire, asks: asks})
-		}`},
+	{"api/endpoints.go", "import (\n", importOf[replication.Member]() + importOf[http.Request]()},
+	{"api/endpoints.go", "var endpoints = []endpoint{\n", `{
+		method: "PUT", pattern: cartRoute + "` + FutureRoute + `", audience: cartHolders, since: replication.MaxWire,
+		handle: func(s *Server, w http.ResponseWriter, r *http.Request) { s.change(w, r, cartIDOf(r), rules.Step{Command: rules.Wrap{}}) },
+	},`},
 }
 
 // importOf returns an import of T's package. The path is not a literal, because make module changes it.

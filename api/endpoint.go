@@ -1,0 +1,101 @@
+package api
+
+import (
+	"net/http"
+)
+
+// endpoint is a row of [endpoints]. It has everything that middleware needs to know about an operation.
+type endpoint struct {
+	method, pattern string
+	// handle may be nil for an operation of [ServerInterface], which the generated code registers with the usual guards.
+	handle func(*Server, http.ResponseWriter, *http.Request)
+
+	audience audience
+	waitsFor dependencies
+	body     bodyKind
+	stores   stored // what it charges to the daily quotas
+	ofMyCart bool   // it goes to the owners of the customer's cart; otherwise to those of the cart in its path, if any
+
+	since      uint64     // the wire version that all nodes must support
+	ownerSince uint64     // the wire version that only the handling node must support
+	fields     []newInput // of the body
+	parameters []newInput // of the query
+}
+
+// dependencies is the set of slow systems that a request may wait for, in addition to the carts.
+type dependencies uint8
+
+const (
+	theLedger  dependencies = 1 << iota
+	theShop                 // its catalog and quote endpoints, to quote a cart
+	theCatalog              // to price an add
+)
+
+// bodyKind says how an endpoint treats a request body.
+type bodyKind uint8
+
+const (
+	noBody bodyKind = iota // it is ignored
+	jsonBody
+	bodyOfOpening // may be foreign, up to maxForeignBody
+	bodyOfQuote   // may be foreign, at any size
+)
+
+// stored says what an endpoint stores besides its request body.
+type stored uint8
+
+const (
+	onlyBody stored = iota
+	newCart
+	pathValue
+	copyOfCart // in the ledger
+)
+
+// newInput names fields or parameters that were added to an endpoint later.
+type newInput struct {
+	since     uint64 // the first wire version that supports them
+	list      string // if not empty, the fields are in the elements of this field
+	names     []string
+	localOnly bool // as in [addition]
+}
+
+func added(since uint64, names ...string) newInput { return newInput{since: since, names: names} }
+
+func (in newInput) within(list string) newInput {
+	in.list = list
+	return in
+}
+
+func (in newInput) onlyAtOwner() newInput {
+	in.localOnly = true
+	return in
+}
+
+// endpointsByPattern is filled by init, because the handlers in [endpoints] refer to it.
+var endpointsByPattern = make(map[string][]endpoint)
+
+func init() {
+	for _, e := range endpoints {
+		endpointsByPattern[e.pattern] = append(endpointsByPattern[e.pattern], e)
+	}
+}
+
+// unlisted stands in for a route without a row. It admits nobody.
+var unlisted endpoint
+
+// endpointOf returns the row of the route that r has matched.
+func endpointOf(r *http.Request) *endpoint {
+	method := r.Method
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	rows := endpointsByPattern[r.Pattern]
+	for i := range rows {
+		if rows[i].method == method {
+			return &rows[i]
+		}
+	}
+	return &unlisted
+}
+
+func (e *endpoint) needs(d dependencies) bool { return e.waitsFor&d != 0 }

@@ -1,0 +1,157 @@
+package api
+
+import (
+	"cartd/cart/rules"
+	"cartd/internal/wire"
+)
+
+const (
+	cartsPath     = "/v1/carts/"
+	lineItemsPath = "/line-items"
+	ticketsPath   = "/events/tickets"
+)
+
+// Route patterns.
+const (
+	cartsRoute       = "/v1/carts"
+	cartRoute        = cartsPath + "{cart_id}"
+	lineItemsRoute   = cartRoute + lineItemsPath
+	lineItemRoute    = lineItemsRoute + "/{line_item_id}"
+	operationsRoute  = cartRoute + "/operations"
+	codeRoute        = cartRoute + "/discount-codes/{code}"
+	eventsRoute      = cartRoute + "/events"
+	ticketsRoute     = cartRoute + ticketsPath
+	quoteRoute       = cartRoute + "/quote"
+	tokensRoute      = cartRoute + "/tokens"
+	explanationRoute = cartRoute + "/explanation"
+	myCartRoute      = "/v1/me/cart"
+	mergeRoute       = myCartRoute + "/merge"
+	customerRoute    = "/v1/customers/{customer_id}"
+	linkRoute        = customerRoute + "/merge"
+	guestsRoute      = "/v1/guests"
+	openRoute        = cartRoute + "/checkout"
+	checkoutsRoute   = "/v1/checkouts"
+	checkoutRoute    = checkoutsRoute + "/{checkout_id}"
+	completeRoute    = checkoutRoute + "/complete"
+	cancelRoute      = checkoutRoute + "/cancel"
+	eraseRoute       = checkoutRoute + "/erase"
+	paymentsRoute    = checkoutRoute + "/payments"
+	paymentRoute     = paymentsRoute + "/{attempt}"
+	failRoute        = paymentRoute + "/fail"
+	holdsRoute       = "/v1/holds"
+)
+
+// endpoints has a row for each operation of openapi.yaml. A GET row covers HEAD too.
+var endpoints = []endpoint{
+	// Carts.
+	{
+		method: "POST", pattern: cartsRoute, audience: guests, waitsFor: theCatalog, body: jsonBody, stores: newCart,
+		fields: []newInput{added(rules.WireSelling, "adjustable").within("line_items"), added(wire.Orders, "hold_price").within("line_items")},
+	},
+	{method: "GET", pattern: cartRoute, audience: holdersOrStaff},
+	{
+		method: "PATCH", pattern: cartRoute, audience: cartHolders, body: jsonBody,
+		fields: []newInput{
+			added(rules.WireSelling, "shipping_address", "billing_address", "shipping_option"),
+			added(wire.Orders, "shipping_address", "billing_address").onlyAtOwner(), // older nodes reject or do not normalize some addresses
+		},
+	},
+	{method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, ownerSince: ledgerSince},
+	{
+		method: "POST", pattern: lineItemsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		fields: []newInput{added(rules.WireSelling, "adjustable"), added(wire.Orders, "hold_price")},
+	},
+	{method: "DELETE", pattern: lineItemsRoute, audience: cartHolders},
+	{
+		method: "PATCH", pattern: lineItemRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		fields: []newInput{added(rules.WireSelling, "unit_price", "adjustable"), added(wire.Orders, "hold_price")},
+	},
+	{method: "DELETE", pattern: lineItemRoute, audience: cartHolders},
+	{method: "PUT", pattern: codeRoute, audience: cartHolders, stores: pathValue},
+	{method: "DELETE", pattern: codeRoute, audience: cartHolders},
+	{
+		method: "POST", pattern: operationsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		fields: []newInput{added(rules.WireSelling, "adjustable").within("operations"), added(wire.Orders, "hold_price").within("operations")},
+	},
+	{method: "GET", pattern: eventsRoute, audience: holdersOrStaff},
+	{method: "POST", pattern: ticketsRoute, audience: holdersOrStaff},
+	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: rules.WireSelling},
+	{
+		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: bodyOfQuote,
+		since: rules.WireSelling, fields: []newInput{added(wire.Orders, "line_item_ids")},
+		ownerSince: wire.Orders, // older nodes ignore the body, and the unit prices of the quote endpoint
+	},
+
+	// Customers.
+	{method: "GET", pattern: myCartRoute, audience: customers, ofMyCart: true, since: rules.WireCustomers},
+	{method: "POST", pattern: mergeRoute, audience: customers, waitsFor: theCatalog, body: jsonBody, since: rules.WireCustomers},
+	{
+		method: "POST", pattern: linkRoute, handle: (*Server).mergeCustomer, audience: storefront,
+		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+	},
+
+	// Checkouts.
+	{
+		method: "POST", pattern: openRoute, audience: cartHolders,
+		waitsFor: theLedger | theShop, body: bodyOfOpening, stores: copyOfCart,
+		since: rules.WireCustomers,
+		fields: []newInput{
+			added(rules.WireSelling, "expected_total", "adjustments", "private_metadata"),
+			added(wire.Orders, "quote_id", "holds", "line_item_ids"),
+		},
+	},
+	{method: "GET", pattern: checkoutRoute, audience: holdersOrStaff, waitsFor: theLedger, since: rules.WireCustomers},
+	{
+		method: "POST", pattern: completeRoute, audience: storefront, waitsFor: theLedger, body: jsonBody,
+		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
+	},
+	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers},
+	{
+		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment, audience: storefront,
+		waitsFor: theLedger, since: rules.WireSelling,
+	},
+	{
+		method: "PATCH", pattern: paymentRoute, handle: (*Server).updatePayment, audience: storefront,
+		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+	},
+	{
+		method: "POST", pattern: failRoute, handle: (*Server).failPayment, audience: anyKey,
+		waitsFor: theLedger, since: rules.WireSelling,
+	},
+	{
+		method: "GET", pattern: holdsRoute, handle: (*Server).getHoldUsage, audience: backEnds,
+		waitsFor: theLedger, since: wire.Orders,
+	},
+
+	// The back office.
+	{
+		method: "GET", pattern: cartsRoute, audience: staff,
+		since: rules.WireCustomers, parameters: []newInput{added(wire.Orders, "email")},
+	},
+	{method: "GET", pattern: explanationRoute, audience: staff, since: rules.WireCustomers},
+	{
+		method: "GET", pattern: checkoutsRoute, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
+		parameters: []newInput{added(rules.WireSelling, sellingFilters...), added(wire.Orders, "payment_state")},
+	},
+	{
+		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice,
+		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+	},
+	{method: "GET", pattern: customerRoute, audience: backOffice, waitsFor: theLedger, since: rules.WireCustomers},
+	{
+		method: "DELETE", pattern: customerRoute, audience: backOffice, waitsFor: theLedger, since: rules.WireCustomers,
+		parameters: []newInput{added(rules.WireSelling, eraseOptions)},
+	},
+	{
+		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest, audience: backOffice,
+		waitsFor: theLedger, since: wire.Orders,
+	},
+	{
+		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest, audience: backOffice,
+		waitsFor: theLedger, since: wire.Orders,
+	},
+
+	// The node.
+	{method: "GET", pattern: "/readyz", handle: (*Server).GetReadiness, audience: unchecked},
+	{method: "GET", pattern: "/openapi.yaml", handle: (*Server).GetOpenAPI, audience: unchecked},
+}
