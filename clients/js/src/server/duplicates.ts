@@ -3,10 +3,16 @@
 // Requests without cookies cannot be told from those of different visitors, so each creates a cart, and records it in a
 // cookie with a name of its own. A later request sees all of these, and moves their contents into the first cart.
 import type { Cart } from '../types.js';
-import { asGuest, type CreatedCart } from './cookies.js';
+import { asGuest, type CartCookies, type CreatedCart, type GuestKey } from './cookies.js';
 import { isRejection, unlessGone } from './error.js';
-import type { Session } from './session.js';
-import { segment } from './transport.js';
+import { segment, type Call, type Reply } from './transport.js';
+
+/** The part of a shopper's session that combining needs. */
+interface Session {
+  readonly cookies: CartCookies;
+  call(method: string, path: string, headers: Call['headers'], body?: object): Promise<Reply<unknown>>;
+  readGuest(key: GuestKey): Promise<Reply<Cart>>;
+}
 
 /** Limits the work that one request's cookies can cause. Further carts are left for the next request. */
 const maxDuplicates = 16;

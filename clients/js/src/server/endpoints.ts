@@ -4,7 +4,7 @@ import type { components } from '../openapi.gen.js';
 import type { Cart, Checkout } from '../types.js';
 import { readBody } from './body.js';
 import { environment } from './environment.js';
-import type { RouteHandler } from './handler.js';
+import type { RouteHandler } from './incoming.js';
 
 type Schemas = components['schemas'];
 

@@ -1,6 +1,7 @@
 import type { LineFilter } from '../lines.js';
 import type { Checkout } from '../types.js';
 import { CartCookies, type CookieOptions } from './cookies.js';
+import type { RouteHandler } from './incoming.js';
 import { jarOf, type CookieJar } from './jar.js';
 import { Payments, type KnownPaymentResult } from './payments.js';
 import type { Payment, PaymentProvider, PaymentResult } from './provider.js';
@@ -32,8 +33,6 @@ export interface CartHandlerOptions extends Connection {
   /** Receives the errors that `snapshot`, `submit`, `handle` and `pay` handle themselves. The default logs them. */
   onError?: (error: unknown) => void;
 }
-
-export type RouteHandler = (request: Request) => Promise<Response>;
 
 /** Calls cartd from a shop's server. The methods of `Shopper` act for the request that the `cookies` option returns. */
 export interface CartHandler extends Shopper {

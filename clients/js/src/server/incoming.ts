@@ -2,6 +2,8 @@
 import { readBody } from './body.js';
 import { cartdError } from './error.js';
 
+export type RouteHandler = (request: Request) => Promise<Response>;
+
 /** cartd's limit for a request body, in bytes. */
 const maxBody = 64 << 10;
 
