@@ -9,14 +9,42 @@ package replication
 func (c *Core) NeedsHandover() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.draining || c.handedToQuorumLocked() {
+		return false
+	}
+	sharded := c.shardedLocked()
 	staying := 0
-	for _, p := range c.peers {
-		running := p.up || p.member
-		if running && !p.leaving() && c.isRelevantLocked(p) {
+	for _, p := range c.newestPeersLocked() {
+		// A lost peer may only be cut off. That matters if it did not own all of this node's carts.
+		mayBeCutOff := sharded && p.everLinked
+		mayBeRunning := p.up || p.member || mayBeCutOff
+		if mayBeRunning && !p.leaving() {
 			staying++
 		}
 	}
-	return c.draining && staying > c.o.Tolerate && !c.handedToQuorumLocked()
+	return staying > c.o.Tolerate
+}
+
+// MayHaveLastCopies reports whether this draining node may have carts that none of the remaining peers has.
+func (c *Core) MayHaveLastCopies() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.draining && c.shardedLocked() && !c.handedToQuorumLocked()
+}
+
+// shardedLocked reports whether the region has recently had more sites than each slot has owners.
+func (c *Core) shardedLocked() bool { return 1+len(c.newestPeersLocked()) > c.o.Replicas }
+
+// newestPeersLocked returns the process that was last heard from at each gossip address, other than this node's.
+func (c *Core) newestPeersLocked() map[string]*peer {
+	newest := make(map[string]*peer)
+	for _, p := range c.peers {
+		if other := newest[p.info.GossipAddr]; other == nil || p.heard.After(other.heard) {
+			newest[p.info.GossipAddr] = p
+		}
+	}
+	delete(newest, c.o.Self.GossipAddr)
+	return newest
 }
 
 // handedToQuorumLocked reports whether more than Tolerate available owners have received each slot in handover.

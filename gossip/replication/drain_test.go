@@ -31,6 +31,22 @@ func TestWholeRegionStopsWithoutHandover(t *testing.T) {
 	s.run(100 * time.Millisecond)
 	for _, a := range s.nodes {
 		expect(t, a.name+" needs a handover", a.NeedsHandover(), false)
+		expect(t, a.name+" may have last copies", a.MayHaveLastCopies(), true)
+	}
+}
+
+func TestHandoverWaitsForLostPeers(t *testing.T) {
+	for nodes, want := range map[int]bool{3: false, 6: true} {
+		s := connected(t, nodes, localStores)
+		s.spread(10)
+		for _, lost := range s.nodes[1:] {
+			s.kill(lost)
+		}
+		s.syncMembers()
+		a := s.node(1)
+		a.SetDraining(true)
+		s.run(2 * forgetAfter)
+		expect(t, "a handover is needed", a.NeedsHandover(), want)
 	}
 }
 

@@ -279,6 +279,9 @@ func (p *peer) stale(now time.Time) bool {
 // forgetPeersLocked removes the peers that have been neither members nor linked for forgetAfter, and returns the
 // remaining ones.
 func (c *Core) forgetPeersLocked(peers []*peer, now time.Time) []*peer {
+	if c.draining && c.o.LocalStore { // NeedsHandover counts them
+		return peers
+	}
 	return slices.DeleteFunc(peers, func(p *peer) bool {
 		gone := !p.up && !p.member
 		if !gone || now.Sub(p.left) < forgetAfter {

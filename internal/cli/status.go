@@ -17,7 +17,7 @@ const (
 )
 
 func membersCommand(environ []string) *cobra.Command {
-	return statusQueryCommand(environ, &cobra.Command{
+	cmd := statusQueryCommand(environ, &cobra.Command{
 		Use:   "members",
 		Short: "Show a region's nodes as one node sees them",
 		Long: "Show a region's nodes and links as the queried node sees them. That node is listed first. With several --admin\n" +
@@ -31,6 +31,8 @@ func membersCommand(environ []string) *cobra.Command {
 		}
 		return status.Failures(readings)
 	})
+	cmd.AddCommand(forgetMemberCommand(environ))
+	return cmd
 }
 
 func statusCommand(environ []string) *cobra.Command {
@@ -85,6 +87,5 @@ func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Write
 	c.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&all, "all", false, "also query the other nodes of the region, through the nodes in --admin")
 	program.NoVariable(cmd.Flags().Lookup("all"))
-	cmd.AddCommand(forgetMemberCommand(environ))
 	return cmd
 }

@@ -23,6 +23,9 @@ func (n *Node) awaitsAdmission() bool {
 	return report.Pending || report.RefusedBy != ""
 }
 
+// mayHaveWrongDatabase reports whether what this node saves may not reach its region's database.
+func (n *Node) mayHaveWrongDatabase() bool { return n.region != nil && n.awaitsAdmission() }
+
 // databaseRefusal returns a message for the operator if the nodes at --join use another database. Otherwise it returns "".
 func (n *Node) databaseRefusal() string {
 	by := n.region.Databases().RefusedBy

@@ -6,9 +6,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/spill"
+	"cartd/crdt"
 	"cartd/internal/ops/status"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
@@ -94,6 +100,33 @@ func runSQL(t *testing.T, databaseURL, statements string) {
 	t.Helper()
 	if err := pgtest.Exec(databaseURL, statements); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestRefusedNodeKeepsItsSpillFile(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Parallel()
+	seed := startSeed(t, pgtest.New(t))
+	c := peerConfig(t, seed, pgtest.New(t))
+	c.DataDir, c.HasDataDir = t.TempDir(), true
+	delta := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}.Add(new(crdt.State), "tea", 1)
+	change := spill.Change{ID: rules.NewID(), Payload: crdt.AppendDelta(nil, delta)}
+	path := filepath.Join(c.DataDir, seed.spillPrefixes()[0]+"1")
+	if _, err := spill.Write(path, slices.Values([]spill.Change{change})); err != nil {
+		t.Fatal(err)
+	}
+
+	stray := mustStart(t, c)
+	await(t, "the node has saved the cart, and is refused", func() bool {
+		stray.removeSavedSpills()
+		return stray.service.Saved(change.ID) && stray.databaseRefusal() != ""
+	})
+	stray.pruneSpills()
+	if err := stray.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if files := spillPaths(c.DataDir); len(files) != 1 {
+		t.Errorf("got the files %v, want one", files)
 	}
 }
 

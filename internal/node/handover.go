@@ -18,12 +18,10 @@ import (
 // A node with a local store announces a handover when it begins to stop, and its end once the peers have all its carts. If
 // the node disappears in between, its peers report that until the handover resumes or an operator accepts the loss.
 //
-// A handover has a random id, which stays in the data directory until it is done. So a node resumes it at any address, but
-// only with the same store.
+// Handovers belong to a store, whose id stays in the data directory. So a node can resume one at any address.
 const (
-	handoverTopic   = "handover"
-	handoverPending = "pending " // followed by the id
-	handoverDone    = "done "
+	handoverTopic = "handover"
+	storeIDLength = 16 // short enough for an announcement
 
 	handoversFile    = "cartd-handovers.json"
 	maxHandoversFile = 1 << 20
@@ -32,17 +30,24 @@ const (
 	announcePoll    = 10 * time.Millisecond
 )
 
+// storeState is what a node announces about its store.
+type storeState struct {
+	ID      string `json:"id"`
+	Version int    `json:"v"` // orders the announcements of the store's successive processes
+	Pending bool   `json:"pending"`
+}
+
 // handoverRecord is the content of handoversFile.
 type handoverRecord struct {
-	Own        string                      `json:"own,omitempty"`        // the id of this store's unfinished handover
-	Departures map[string]status.Departure `json:"departures,omitempty"` // the peers' unfinished handovers, by id
+	Own        storeState                  `json:"own"`
+	Departures map[string]status.Departure `json:"departures,omitempty"` // the peers' unfinished handovers, by store id
 }
 
 // handovers tracks the unfinished handovers of this node and its peers.
 type handovers struct {
 	mu sync.Mutex
 	handoverRecord
-	settled map[string]bool // ids that are done or accepted, although a departed process may still announce them
+	seen map[string]storeState // the last states of recently departed stores, by id; each is recorded only once
 }
 
 // hasLocalStores reports whether the node is in a region without a shared database.
@@ -62,10 +67,10 @@ func (n *Node) loadHandovers() {
 	if h.Departures == nil {
 		h.Departures = make(map[string]status.Departure)
 	}
-	h.settled = make(map[string]bool)
-	if h.Own != "" {
-		n.announceHandover(handoverPending + h.Own)
+	if h.Own.ID == "" {
+		h.Own.ID = rand.Text()[:storeIDLength]
 	}
+	n.announceHandover(h.Own)
 }
 
 func (n *Node) saveHandoversLocked() error {
@@ -76,8 +81,9 @@ func (n *Node) saveHandoversLocked() error {
 	return err
 }
 
-func (n *Node) announceHandover(value string) {
-	if err := n.region.Core().Announce(handoverTopic, value); err != nil {
+func (n *Node) announceHandover(state storeState) {
+	value, _ := json.Marshal(state) // cannot fail
+	if err := n.region.Core().Announce(handoverTopic, string(value)); err != nil {
 		n.log.Error("cannot announce this node's handover to its peers", "error", err)
 	}
 }
@@ -88,19 +94,13 @@ func (n *Node) beginHandover() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n.observeHandoversLocked()
-	if h.Own == "" {
-		h.Own = rand.Text()
-		_ = n.saveHandoversLocked() // logged
-	}
-	n.announceHandover(handoverPending + h.Own)
+	n.setHandoverPendingLocked(true)
 }
 
 // endHandover gives the peers the result of this stopping node's handover.
 func (n *Node) endHandover(ctx context.Context, done bool) {
 	if done && n.serving.Load() { // a node that failed to start has handed over nothing
-		n.handovers.mu.Lock()
-		n.finishHandoverLocked()
-		n.handovers.mu.Unlock()
+		n.finishHandover()
 	}
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
@@ -111,14 +111,25 @@ func (n *Node) endHandover(ctx context.Context, done bool) {
 	}
 }
 
-func (n *Node) finishHandoverLocked() {
+// finishHandover ends this stopping node's handover, unless the node knows of unfinished ones. It may be the last that does,
+// so the peers must then report its absence.
+func (n *Node) finishHandover() {
 	h := &n.handovers
-	if h.Own == "" {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.Departures) > 0 {
+		n.log.Warn("other nodes have not handed over their carts; cartd status will report this node too while it is stopped")
 		return
 	}
-	n.announceHandover(handoverDone + h.Own)
-	h.Own = ""
+	n.setHandoverPendingLocked(false)
+}
+
+func (n *Node) setHandoverPendingLocked(pending bool) {
+	own := &n.handovers.Own
+	own.Version++
+	own.Pending = pending
 	_ = n.saveHandoversLocked() // logged
+	n.announceHandover(*own)
 }
 
 // reviewHandovers brings the record up to date, and returns the departures in it. doc must describe the cluster.
@@ -130,8 +141,8 @@ func (n *Node) reviewHandovers(doc *status.Document) []status.Departure {
 		n.observeHandoversLocked()
 		inSync := !slices.ContainsFunc(doc.Links, func(l status.Link) bool { return l.NeedsSync && !l.Draining })
 		replicated := doc.Ready && inSync && doc.Slots.Held == 0 && doc.Slots.UnderReplicated == 0
-		if replicated {
-			n.finishHandoverLocked()
+		if replicated && h.Own.Pending {
+			n.setHandoverPendingLocked(false)
 		}
 	}
 	return slices.SortedFunc(maps.Values(h.Departures), func(a, b status.Departure) int { return strings.Compare(a.Node, b.Node) })
@@ -142,24 +153,34 @@ func (n *Node) observeHandoversLocked() {
 	h := &n.handovers
 	before := maps.Clone(h.Departures)
 	running := make(map[string]bool)
-	settled := make(map[string]bool) // rebuilt, so that it has only ids that are still announced
+	departed := make(map[string]storeState)
+	names := make(map[string]string)
 	n.region.Core().EachAnnouncement(handoverTopic, func(peer replication.Member, linked bool, value string) {
-		if id, done := strings.CutPrefix(value, handoverDone); done {
-			settled[id] = true
-			return
-		}
-		id := strings.TrimPrefix(value, handoverPending)
-		switch _, known := h.Departures[id]; {
+		var state storeState
+		switch err := json.Unmarshal([]byte(value), &state); {
+		case err != nil:
 		case linked:
-			running[id] = true
-		case h.settled[id]:
-			settled[id] = true
-		case !known:
-			h.Departures[id] = status.Departure{Node: status.ShortName(peer.Name), Time: time.Now()}
+			running[state.ID] = true
+		case state.Version >= departed[state.ID].Version:
+			departed[state.ID] = state
+			names[state.ID] = status.ShortName(peer.Name)
 		}
 	})
-	h.settled = settled
-	maps.DeleteFunc(h.Departures, func(id string, _ status.Departure) bool { return running[id] || settled[id] })
+	for id := range running {
+		delete(departed, id)
+		delete(h.Departures, id)
+	}
+	for id, state := range departed {
+		switch seen, found := h.seen[id]; {
+		case found && seen.Version >= state.Version:
+			departed[id] = seen
+		case state.Pending:
+			h.Departures[id] = status.Departure{Node: names[id], Time: time.Now()}
+		default:
+			delete(h.Departures, id)
+		}
+	}
+	h.seen = departed
 	if !maps.Equal(before, h.Departures) {
 		_ = n.saveHandoversLocked() // logged
 	}
@@ -174,7 +195,6 @@ func (n *Node) forgetDeparture(node string) (found bool, _ error) {
 	for id, d := range h.Departures {
 		if d.Node == node {
 			delete(h.Departures, id)
-			h.settled[id] = true
 			found = true
 		}
 	}

@@ -100,6 +100,9 @@ func (n *Node) writeSpill() (path string, err error) {
 	u := &n.spills
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if n.mayHaveWrongDatabase() { // leave the adopted files to the next start
+		u.files = slices.DeleteFunc(u.files, func(f spillFile) bool { return f.adopted })
+	}
 	var errs []error
 	for i, dir := range n.config.spillDirs() {
 		path := filepath.Join(dir, n.nextSpillNameLocked())
@@ -262,6 +265,9 @@ func (n *Node) removeSavedSpills() int {
 	u := &n.spills
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if n.mayHaveWrongDatabase() {
+		return len(u.files)
+	}
 	for i := range u.files {
 		f := &u.files[i]
 		for len(f.carts) > 0 && n.service.Saved(f.carts[0]) {
@@ -278,7 +284,7 @@ func (n *Node) pruneSpills() {
 	n.spills.mu.Lock()
 	defer n.spills.mu.Unlock()
 	for _, f := range n.spills.files {
-		if !f.adopted {
+		if !f.adopted || n.mayHaveWrongDatabase() {
 			continue
 		}
 		if err := n.pruneSpill(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // a missing file was adopted by another node

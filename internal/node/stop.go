@@ -103,7 +103,7 @@ func (n *Node) flush(ctx context.Context) error {
 		n.log.Info("too few peers stay to take over this node's carts; keep its --data-dir")
 	}
 	err = n.settleUnsaved(err)
-	n.endHandover(ctx, handedOver)
+	n.endHandover(ctx, handedOver && !n.region.Core().MayHaveLastCopies())
 	if !handedOver {
 		return errors.Join(errNotHandedOver, err)
 	}

@@ -140,7 +140,7 @@ func commands(parent string, o program.Outline) (all []command) {
 	switch {
 	case name == "completion": // built into cobra; one section covers its subcommands for all shells
 		return []command{{o, parent + name, "bash|fish|powershell|zsh [--no-descriptions]"}}
-	case len(o.Commands) == 0, arguments != "": // a mere group of subcommands takes no arguments
+	case len(o.Commands) == 0, arguments != "", len(o.Flags) > 1: // a mere group of subcommands takes only --help
 		all = []command{{o, parent + name, arguments}}
 	}
 	for _, sub := range o.Commands {

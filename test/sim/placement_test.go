@@ -146,9 +146,18 @@ func (c *checker) misrouted() (reason string) {
 }
 
 // firstActiveOwner returns the best-ranked owner of a cart that this process does not believe to be joining, or nil.
+// Owners that last told it that they cannot read the database rank behind the others.
 func (n *node) firstActiveOwner(id rules.ID) (first *node) {
+	unreadable := make(map[uint64]bool)
+	n.core.EachAnnouncement("cartd log unreadable", func(p replication.Member, _ bool, _ string) { unreadable[p.Start] = true })
+	precedes := func(a, b *node) bool {
+		if unreadable[a.member.Start] != unreadable[b.member.Start] {
+			return unreadable[b.member.Start]
+		}
+		return a.core.Rank(id) < b.core.Rank(id)
+	}
 	for _, p := range n.region().owners(id) {
-		if n.lan.heard[p.member.Start].state != replication.Joining && (first == nil || p.core.Rank(id) < first.core.Rank(id)) {
+		if n.lan.heard[p.member.Start].state != replication.Joining && (first == nil || precedes(p, first)) {
 			first = p
 		}
 	}

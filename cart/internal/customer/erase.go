@@ -149,7 +149,7 @@ func (m *Manager) eraseWithMarker(
 		}
 	}
 	// The marker comes first, so that a cart that the search misses finds it. Other regions confirm it with the carts.
-	marker, err := m.eraseCart(ctx, markerID, want&store.Database)
+	marker, err := m.eraseCart(ctx, markerID, want.WithRegions(0))
 	if err != nil {
 		return nil, err
 	}

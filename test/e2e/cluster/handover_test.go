@@ -109,6 +109,7 @@ func TestUnfinishedHandover(t *testing.T) {
 
 	leaveTooEarly()
 	stopTogether(c, 0, witness)
+	slow.AwaitStatus(t, witness.Gossip+" "+unfinishedHandover) // it may have been the last node that knew
 	witness = grow(c, "--data-dir", witnessDir)
 	c.AwaitLinked()
 	if !hasFinding(witness.Process, unfinishedHandover) {
@@ -125,6 +126,31 @@ func TestUnfinishedHandover(t *testing.T) {
 	if hasFinding(witness.Process, unfinishedHandover) {
 		t.Error("the accepted loss is still reported")
 	}
+}
+
+func TestHandoverFinishesWhileWitnessIsStopped(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, 1, "", "--drain-time", "0s")
+	witnessDir, leaverDir := t.TempDir(), t.TempDir()
+	witness := grow(c, "--data-dir", witnessDir)
+	leaver := grow(c, "--data-dir", leaverDir, "--flush-time", "1s")
+	c.AwaitLinked()
+	c.Placed()
+	c.Node(0).Freeze()
+	leaver.Create(1)
+	stopTogether(c, 1, leaver)
+	harness.NoError(t, c.Node(0).Cmd.Process.Signal(syscall.SIGCONT))
+	c.AwaitLinked()
+	witness.AwaitStatus(t, unfinishedHandover)
+	stopTogether(c, 0, witness)
+
+	leaver = grow(c, "--data-dir", leaverDir)
+	c.AwaitLinked()
+	stopTogether(c, 0, leaver)
+	grow(c, "--data-dir", leaverDir)
+	witness = grow(c, "--data-dir", witnessDir)
+	c.AwaitLinked()
+	harness.Await(t, "no handover is reported", func() bool { return !hasFinding(witness.Process, unfinishedHandover) })
 }
 
 // A node may return to a region in which others own its carts.

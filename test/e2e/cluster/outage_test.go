@@ -138,3 +138,16 @@ func TestCutOffZone(t *testing.T) {
 		return n.ReadyStatus() == http.StatusOK && add("zones=2").Header.Get("Cart-Durability") == "database; zones=2"
 	})
 }
+
+func TestErasureOfACustomerNeedsTwoZones(t *testing.T) {
+	t.Parallel()
+	_, key, _ := harness.Cartd(t, "keygen")
+	c := harness.NewCluster(t, 2, "", "--zone", "a", "--customer-key", strings.TrimSpace(key))
+	erase := func(id string, headers ...string) int {
+		return c.Node(0).Must("DELETE", "/v1/customers/"+id, "", headers...).Status
+	}
+	harness.Await(t, "customers can be erased", func() bool { return erase("ada") == http.StatusNoContent })
+	if got := erase("bob", "Cart-Durability", "zones=2"); got != http.StatusServiceUnavailable {
+		t.Errorf("got %d in a region with one zone, want 503", got)
+	}
+}
