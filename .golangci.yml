@@ -32,7 +32,6 @@ linters:
           list-mode: strict
           files:
             - ${config-path}/internal/base/**
-            - ${config-path}/internal/wire/**
             - ${config-path}/migrations/**
             - "!$test"
           allow:
@@ -59,7 +58,7 @@ linters:
           allow:
             - $gostd
             - cartd/crdt$
-            - cartd/internal/wire$
+            - cartd/internal/base/wire$
             - github.com/cespare/xxhash/v2
             - golang.org/x/text
         replication:
@@ -72,6 +71,30 @@ linters:
             - cartd/internal/base/dualjson$
             - cartd/internal/base/pack$
             - cartd/internal/base/slots$
+        # The programs in internal import the engine, and never the reverse. These are the engine's own parts in there.
+        engine:
+          list-mode: lax
+          files:
+            - ${config-path}/api/**
+            - ${config-path}/cart/**
+            - ${config-path}/crdt/**
+            - ${config-path}/gossip/**
+            - ${config-path}/internal/additions/**
+            - ${config-path}/internal/guest/**
+            - ${config-path}/internal/hold/**
+            - ${config-path}/internal/logpos/**
+            - ${config-path}/internal/privacy/**
+            - "!${config-path}/cart/storetest/**"
+            - "!$test"
+          allow:
+            - cartd/internal/additions$
+            - cartd/internal/base
+            - cartd/internal/guest$
+            - cartd/internal/hold$
+            - cartd/internal/logpos$
+            - cartd/internal/privacy$
+          deny:
+            - pkg: cartd/internal
         # Pure packages use neither files nor the network.
         pure:
           list-mode: lax
@@ -99,7 +122,6 @@ linters:
             - ${config-path}/internal/guest/**
             - ${config-path}/internal/hold/**
             - ${config-path}/internal/privacy/**
-            - ${config-path}/internal/selection/**
             - "!$test"
           allow:
             - $gostd
@@ -114,8 +136,6 @@ linters:
             - cartd/internal/base
             - cartd/internal/hold$
             - cartd/internal/privacy$
-            - cartd/internal/selection$
-            - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
@@ -216,8 +236,6 @@ linters:
             - cartd/internal/guest$
             - cartd/internal/hold$
             - cartd/internal/privacy$
-            - cartd/internal/selection$
-            - cartd/internal/wire$
             - github.com/go-chi
             - github.com/klauspost/compress/flate
             - github.com/oapi-codegen/runtime
@@ -441,7 +459,6 @@ linters:
             - "!${config-path}/internal/node/**"
             - "!${config-path}/internal/ops/**"
             - "!${config-path}/internal/sampleshop/**"
-            - "!${config-path}/internal/selection/**"
             - "!${config-path}/internal/webhook/**"
             - "!$test"
           allow:

@@ -10,7 +10,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
 )
 
 // officeDeadline returns the context for a back office request. These requests touch many carts, so they get three
@@ -92,7 +91,7 @@ func (s *Server) customerData(ctx context.Context, customer string) ([]store.Lis
 		carts, err := s.service.CartsOf(ctx, customer)
 		return carts, nil, err
 	}
-	carts, err := privacy.CheckoutsOf(s.checkouts).CartsToExport(ctx, customer)
+	carts, err := s.checkouts.Privacy().CartsToExport(ctx, customer)
 	if err != nil {
 		return nil, nil, err
 	}

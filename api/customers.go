@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
 )
 
 // GetMyCart returns the calling customer's cart in the requested currency.
@@ -193,6 +192,6 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	if err != nil || s.checkouts == nil { // a rejected merge must not link the customers
 		return merged, err
 	}
-	privacy.CheckoutsOf(s.checkouts).RecordMerge(ctx, from, into)
+	s.checkouts.Privacy().RecordMerge(ctx, from, into)
 	return merged, nil
 }

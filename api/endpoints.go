@@ -2,7 +2,7 @@ package api
 
 import (
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 const (

@@ -24,7 +24,7 @@ func (s *Server) getHoldUsage(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		ctx, cancel := s.deadline(r)
 		defer cancel()
-		usage, err = hold.ReadUsage(ctx, s.checkouts, key)
+		usage, err = s.checkouts.HoldUsage(ctx, key)
 	}
 	if err != nil {
 		s.fail(w, r, err)

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/base/wire"
 	"cartd/internal/hold"
-	"cartd/internal/wire"
 )
 
 // limit replaces the catalog with one that sells at most the given units of A, for 100 each.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartd/cart"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 const walletAddress = `{"shipping_address":{"line1":"Calle Mayor 1\r\nPiso 4","country":"ic"}}`

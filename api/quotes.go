@@ -9,7 +9,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/selection"
 )
 
 var errSelectionNotInCart = &rules.Error{
@@ -31,8 +30,8 @@ func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.deadline(r)
 	defer cancel()
-	state, quoted, err := s.quotes.Quote(selection.NewContext(ctx, lines), q.Cart, q.Access, q.Context)
-	if err == nil && !selection.Equal(lines, quoted.Selection) {
+	state, quoted, err := s.quotes.QuoteLines(ctx, q.Cart, q.Access, q.Context, lines)
+	if err == nil && !quote.SameSelection(lines, quoted.Selection) {
 		err = s.conflictProblem(q.Cart, &checkout.ConflictError{Err: errSelectionNotInCart, Cart: state, Quote: &quoted})
 	}
 	if err != nil {

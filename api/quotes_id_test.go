@@ -8,7 +8,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 const inBerlin = `{"email":"ada@shop.example","shipping_option":"standard",

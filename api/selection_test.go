@@ -13,7 +13,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 func lineID(sku string) rules.LineID {

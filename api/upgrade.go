@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 // addition is an API feature that earlier releases do not support. An older node would either reject a request that

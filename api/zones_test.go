@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/store"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 func TestZonesInResponses(t *testing.T) {

@@ -10,18 +10,15 @@ import (
 	"cartd/internal/privacy"
 )
 
-func init() {
-	privacy.EraseCart = func(ctx context.Context, service any, id rules.ID, want store.Durability) error {
-		_, err := customerCarts{service.(*Service)}.Erase(ctx, id, want)
-		return err
-	}
-	privacy.ClearCart = func(ctx context.Context, service any, c store.Listed, want store.Durability) error {
-		return service.(*Service).clearPersonal(ctx, c, want)
-	}
+// EraseGuest erases a guest cart, even if it is merged. It does not check access, and a missing cart is not an error.
+func (s *Service) EraseGuest(ctx context.Context, id rules.ID, want store.Durability) error {
+	_, err := customerCarts{s}.Erase(ctx, id, want)
+	return err
 }
 
-// clearPersonal implements [privacy.ClearCart].
-func (s *Service) clearPersonal(ctx context.Context, c store.Listed, want store.Durability) error {
+// ClearPersonal is like [Service.EraseGuest], but deletes only the personal registers that c has, so that the cart's checkouts
+// keep their data.
+func (s *Service) ClearPersonal(ctx context.Context, c store.Listed, want store.Durability) error {
 	// A deletion in a merged cart would also remove the value from the customer's cart, if the login took it there.
 	var taken crdt.Registers
 	if into, merged := rules.MergedInto(c.State); merged {

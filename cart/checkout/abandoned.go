@@ -151,11 +151,9 @@ func (s *Service) idleCart(id rules.ID, state *rules.State, now time.Time) idleC
 	return idleCart{id: id, updated: state.Lifetime.Updated.Time(), sources: s.sources(id, state, now), state: state}
 }
 
-// splitPaying separates the carts that have an open checkout, their own or a merged guest cart's, from the others. If
-// the ledger is not an [Inspector], all carts are returned in others.
+// splitPaying separates the carts that have an open checkout, their own or a merged guest cart's, from the others.
 func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Time) (paying, others []idleCart, err error) {
-	inspector, ok := s.ledger.(Inspector)
-	if !ok || len(carts) == 0 {
+	if len(carts) == 0 {
 		return nil, carts, nil
 	}
 	var ids, open []rules.ID
@@ -163,7 +161,7 @@ func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Ti
 		ids = append(ids, c.sources...)
 	}
 	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) (err error) {
-		open, err = inspector.BeingPaid(ctx, ids, now)
+		open, err = s.ledger.BeingPaid(ctx, ids, now)
 		return err
 	})
 	for _, c := range carts {

@@ -78,8 +78,8 @@ func (s *Service) walkAccounts(
 		}
 		followed[link] = true
 		a := account{customer: id, into: into}
-		err = s.callPrivacyLedger(ctx, s.timeout, func(ctx context.Context, l privacy.Ledger) error {
-			a.merges, err = l.Merges(ctx, id)
+		err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+			a.merges, err = s.ledger.Merges(ctx, id)
 			return err
 		})
 		if err == nil && !a.shared() {

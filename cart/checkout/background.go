@@ -34,7 +34,7 @@ func (s *Service) Run(ctx context.Context) {
 		reviewJob(s, "review erased carts", QueuedCarts.QueuesSuffice, s.reviewErased),
 		reviewJob(s, "review expired carts", sweepAttributes, s.reviewExpired),
 	}
-	if carts, ok := s.carts.(QueuedCarts); ok {
+	if carts := s.carts.queued; carts != nil {
 		jobs = append(jobs, s.erasureQueueJob(carts))
 	}
 	if s.abandonedAfter > 0 {
@@ -148,12 +148,12 @@ var _ purger = (*cart.Service)(nil)
 // it, nodes that restart within purgePause would keep checkouts forever. The job does nothing if s.carts is not a
 // purger.
 func (s *Service) firstPurge() job {
-	carts, pending := s.carts.(purger)
+	pending := s.carts.purger != nil
 	return job{"first purge", firstPurgeInterval, func(ctx context.Context) error {
 		if !pending {
 			return nil
 		}
-		asOf, ok := carts.PurgedAsOf()
+		asOf, ok := s.carts.purger.PurgedAsOf()
 		if !ok {
 			return nil
 		}

@@ -141,8 +141,8 @@ const keepPending pendingPolicy = false
 // cancel asks the ledger to cancel c, and updates c with the result.
 func (s *Service) cancel(ctx context.Context, c *Checkout, policy pendingPolicy) (err error) {
 	cancel := s.ledger.Cancel
-	if l, ok := s.ledger.(PaymentLedger); ok && policy == keepPending { // an attempt may have started since c was read
-		cancel = l.CancelUnlessPending
+	if policy == keepPending { // an attempt may have started since c was read
+		cancel = s.ledger.CancelUnlessPending
 	}
 	var head Head
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {

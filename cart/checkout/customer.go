@@ -157,8 +157,8 @@ func (s *Service) eraseAccountAndReport(ctx context.Context, a account, q Custom
 func (s *Service) eraseCartsOf(
 	ctx context.Context, customer string, want store.Durability,
 ) (reached store.Reached, ids []rules.ID, err error) {
-	carts, ok := s.carts.(customerIDs)
-	if _, knowsMarkers := s.ledger.(SelectiveEraser); !ok || !knowsMarkers {
+	carts := s.carts.customerIDs
+	if carts == nil || !s.ledger.erasesCheckouts {
 		reached, err = s.carts.EraseCustomer(ctx, customer, want)
 		if err == nil {
 			ids, err = s.carts.ErasedCarts(ctx, customer)
@@ -173,8 +173,8 @@ func (s *Service) eraseCartsOf(
 }
 
 func (s *Service) anyErased(ctx context.Context, ids []rules.ID) (erased bool, err error) {
-	err = s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error {
-		erased, err = l.AnyErased(ctx, ids)
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		erased, err = s.ledger.AnyErased(ctx, ids)
 		return err
 	})
 	return erased, err
@@ -199,10 +199,7 @@ func (s *Service) eraseAccount(ctx context.Context, a account, want store.Durabi
 // EraseCart removes a cart's personal data and uncompleted checkouts from the ledger. It is meant for a cart that is
 // erased together with its customer, and does not change the cart itself.
 func (s *Service) EraseCart(ctx context.Context, id rules.ID) error {
-	if l, ok := s.ledger.(GuestEraser); ok {
-		return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []rules.ID{id}, s.now()) })
-	}
-	return s.erase(ctx, "", []rules.ID{id})
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.EraseGuests(ctx, []rules.ID{id}, s.now()) })
 }
 
 func (s *Service) erase(ctx context.Context, customer string, carts []rules.ID) error {

@@ -1,7 +1,7 @@
 // Package checkout sells the contents of a cart at most once, regardless of concurrent browser tabs, retries and
 // regions.
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //
 // Carts accept writes on any node, so they cannot decide which of two competing sales wins. A single transactional
 // database that all regions share, the [Ledger], decides instead. This package contains no SQL or HTTP; its subpackages

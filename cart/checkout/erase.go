@@ -43,7 +43,6 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	if !accepted && !missing {
 		return reached, "", err
 	}
-	_, canEraseCheckouts := s.ledger.(SelectiveEraser)
 	mayBePurged := missing && q.Access.Customer == "" && q.Cart != (rules.ID{}) // the zero id would match all carts
 	switch erased, unknown := s.carts.Erased(ctx, q.Cart); {                    // a customer cart is only emptied, not erased
 	case unknown != nil:
@@ -52,7 +51,7 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 		return reached, s.enqueue(&s.erasures, q.Cart), err
 	case erased:
 		return reached, s.enqueue(&s.deletions, q.Cart), err
-	case mayBePurged && canEraseCheckouts:
+	case mayBePurged && s.ledger.erasesCheckouts:
 		found, failure := s.erasePurged(ctx, q.Cart)
 		switch {
 		case failure != nil:
@@ -114,11 +113,7 @@ type deferringEraser interface {
 // Background jobs use it for all erased carts, because a tombstone does not record who erased the cart.
 func (s *Service) eraseDeleted(ctx context.Context, ids []rules.ID) (deferred []rules.ID, err error) {
 	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
-		l, ok := s.ledger.(deferringEraser)
-		if !ok {
-			return s.ledger.Erase(ctx, "", ids, s.now())
-		}
-		deferred, err = l.EraseDeleted(ctx, ids, s.earliestNow())
+		deferred, err = s.ledger.EraseDeleted(ctx, ids, s.earliestNow())
 		return err
 	})
 	return deferred, err
@@ -150,7 +145,7 @@ type customerIDs interface {
 
 // markerOf returns the erasure marker of c's cart, and false if that is a guest cart.
 func (s *Service) markerOf(c *Checkout) (rules.ID, bool) {
-	if carts, ok := s.carts.(customerIDs); ok && c.Customer != "" {
+	if carts := s.carts.customerIDs; carts != nil && c.Customer != "" {
 		return carts.ErasureMarker(c.Customer, c.Currency, c.Cart)
 	}
 	return rules.ID{}, false
@@ -163,15 +158,6 @@ var (
 		Detail: "the checkout can still be completed, and its order would need the options; nothing was erased, so cancel or complete it first",
 	}
 )
-
-// callEraser is like callLedger, for a ledger that must be a [SelectiveEraser].
-func (s *Service) callEraser(ctx context.Context, call func(context.Context, SelectiveEraser) error) error {
-	l, ok := s.ledger.(SelectiveEraser)
-	if !ok {
-		return errNoEraser
-	}
-	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return call(ctx, l) })
-}
 
 // EraseCheckout removes the personal data of one checkout, and returns what remains. With options, it also removes the
 // options of the lines, which requires that the checkout can no longer be completed. It does not check access, and does
@@ -196,7 +182,7 @@ func (s *Service) EraseCheckout(ctx context.Context, id ID, options bool) (_ *Ch
 }
 
 func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
-	return s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error { return l.EraseCheckouts(ctx, ids, s.now()) })
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.EraseCheckouts(ctx, ids, s.now()) })
 }
 
 // closed reports whether it is too late to complete the checkout.
@@ -226,7 +212,7 @@ func (s *Service) eraseOptions(ctx context.Context, c *Checkout) error {
 		}
 	}
 	c.optionsErased = true
-	return s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error { return l.EraseOptions(ctx, c.Row()) })
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.EraseOptions(ctx, c.Row()) })
 }
 
 // OptionsErased reports whether the options of the row's lines were erased.
@@ -253,8 +239,8 @@ func (s *Service) erasePurged(ctx context.Context, id rules.ID) (found bool, err
 			return false, err
 		}
 	}
-	err = s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error {
-		found, err = l.EraseAbandoned(ctx, id)
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		found, err = s.ledger.EraseAbandoned(ctx, id)
 		return err
 	})
 	return found || len(ids) > 0, err

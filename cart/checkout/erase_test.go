@@ -19,7 +19,7 @@ func (r *region) erase(id rules.ID, a cart.Access) rules.Reason {
 }
 
 func TestErasureOfAGuestsCart(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	r := w.eu
 	h, other, ada := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1)), r.do(customer("ada"), add("A", 1))
 	sold := must(r.complete(r.open(h))).ID
@@ -38,7 +38,7 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 	equal(t, "the e-mail of the checkout that was being paid", must(r.complete(unpaid)).Email, nil)
-	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
+	equal(t, "carts erased in the ledger", fmt.Sprint(slices.Compact(w.ledger.erased)), fmt.Sprint([]rules.ID{h.cart}))
 	for _, id := range kept {
 		must(r.complete(id))
 	}
@@ -46,7 +46,7 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 
 func TestRepeatedErasureReachesTheLedger(t *testing.T) {
 	var log strings.Builder
-	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}).onSQLite()
 	r := w.eu
 	h := r.guest(add("A", 1), giveEmail)
 	id := r.open(h)
@@ -65,7 +65,7 @@ func TestRepeatedErasureReachesTheLedger(t *testing.T) {
 }
 
 func TestErasureOutlivesACrash(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	r := w.eu
 	h, other := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
 	sold, kept := must(r.complete(r.open(h))).ID, r.open(other)
@@ -86,7 +86,7 @@ func TestErasureOutlivesACrash(t *testing.T) {
 }
 
 func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	r := w.eu
 	h := r.guest(add("A", 1), giveEmail)
 	sold := must(r.complete(r.open(h))).ID
@@ -105,7 +105,7 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 
 // Compaction drops the only link from a customer to a guest's order, so the ledger must have that link first.
 func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	r, ada := w.eu, customer("ada")
 	h := r.guest(add("A", 1), giveEmail)
 	sold := must(r.complete(r.open(h))).ID
@@ -139,7 +139,7 @@ func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
 // With one ledger call per login over several years, neither an export nor an erasure would finish within a request's
 // deadline.
 func TestExportAndErasureAfterManyLogins(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	r, ada := w.eu, customer("ada")
 	for range 100 {
 		must(r.logIn(r.guest(), ada))
@@ -156,7 +156,7 @@ func TestExportAndErasureAfterManyLogins(t *testing.T) {
 }
 
 func TestErasureReachesACartInAPartitionedRegion(t *testing.T) {
-	w := newShop(t)
+	w := newShop(t).onSQLite()
 	ada := w.us.do(customer("ada"), add("A", 1), giveEmail)
 	w.sleep(time.Second)
 	must(w.eu.EraseCustomer(w.eu.ctx, "ada", store.Default))
@@ -169,7 +169,7 @@ func TestErasureReachesACartInAPartitionedRegion(t *testing.T) {
 }
 
 func TestLoginLeavesOutTheDetailsOfAGuestsOrder(t *testing.T) {
-	r := newShop(t).eu
+	r := newShop(t).onSQLite().eu
 	details := func(name string) rules.Update {
 		address := &rules.Address{Name: name, Country: "DE"}
 		return rules.Update{
@@ -195,7 +195,7 @@ func TestLoginLeavesOutTheDetailsOfAGuestsOrder(t *testing.T) {
 func TestSeparateGuestOrders(t *testing.T) {
 	for _, separate := range []bool{false, true} {
 		t.Run(fmt.Sprint(separate), func(t *testing.T) {
-			r, bob := newWorld(t, 1, checkout.Options{SeparateGuestOrders: separate}).eu, customer("bob")
+			r, bob := newWorld(t, 1, checkout.Options{SeparateGuestOrders: separate}).onSQLite().eu, customer("bob")
 			guest := r.guest(add("A", 1), giveEmail)
 			before := must(r.complete(r.open(guest))).ID
 			r.w.sleep(5 * time.Second)

@@ -6,8 +6,8 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/base/wire"
 	"cartd/internal/hold"
-	"cartd/internal/wire"
 )
 
 var (
@@ -35,19 +35,10 @@ var (
 	}
 )
 
-func init() {
-	hold.ReadUsage = func(ctx context.Context, service any, key string) (hold.Usage, error) {
-		return service.(*Service).holdUsage(ctx, key)
-	}
-}
-
-func (s *Service) holdUsage(ctx context.Context, key string) (usage hold.Usage, err error) {
-	ledger, ok := s.ledger.(hold.Ledger)
-	if !ok {
-		return usage, errNoHolds
-	}
+// HoldUsage returns how much of a limited key checkouts have taken.
+func (s *Service) HoldUsage(ctx context.Context, key string) (usage hold.Usage, err error) {
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
-		usage, err = ledger.HoldUsage(ctx, hold.HashOf(key))
+		usage, err = s.ledger.HoldUsage(ctx, hold.HashOf(key))
 		return err
 	})
 	return usage, err
@@ -71,11 +62,7 @@ func (s *Service) checkHolds(ctx context.Context, d *draft, carts []rules.ID) er
 	if !s.allKnow(wire.Orders) {
 		return errHoldsPending
 	}
-	ledger, ok := s.ledger.(hold.Ledger)
-	if !ok {
-		return errNoHolds
-	}
-	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return ledger.CheckHolds(ctx, d.Holds, carts) })
+	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.CheckHolds(ctx, d.Holds, carts) })
 	if refusal, ok := errors.AsType[*hold.UnavailableError](err); ok {
 		return &ConflictError{Err: &shortageError{refusal.Shortages}, Cart: d.state}
 	}

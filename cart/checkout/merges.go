@@ -19,8 +19,8 @@ func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge) {
 }
 
 func (s *Service) recordMerge(ctx context.Context, m privacy.Merge) error {
-	return s.callPrivacyLedger(ctx, s.timeout, func(ctx context.Context, l privacy.Ledger) error {
-		err := l.RecordMerge(ctx, m.From, m.Into, m.At)
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		err := s.ledger.RecordMerge(ctx, m.From, m.Into, m.At)
 		if errors.Is(err, privacy.ErrNoMerges) {
 			s.warnNotRecorded(err.Error())
 			return nil

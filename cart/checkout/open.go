@@ -10,7 +10,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/hold"
-	"cartd/internal/selection"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
@@ -56,8 +55,7 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	if err := s.checkSelection(q.Selection); err != nil {
 		return Opened{}, err
 	}
-	ctx = selection.NewContext(ctx, q.Selection)
-	opening := s.quotes.Open(q.Cart, q.Access)
+	opening := s.quotes.OpenLines(q.Cart, q.Access, q.Selection)
 	opened, err := s.openOffer(ctx, q, opening)
 	err = withReview(ctx, opening, err)
 	if err != nil || !opened.Replayed {

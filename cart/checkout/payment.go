@@ -48,7 +48,7 @@ var (
 // does not fit.
 func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Checkout, started bool, err error) {
 	defer s.counts.countOutcome(&err)
-	c, ledger, err := s.getForPayment(ctx, id, a)
+	c, err := s.getForPayment(ctx, id, a)
 	if err != nil {
 		return nil, false, err
 	}
@@ -58,7 +58,7 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 	sale := c.sale(s.now())
 	var result Reserved
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
-		result, err = ledger.StartPayment(ctx, sale)
+		result, err = s.ledger.StartPayment(ctx, sale)
 		return err
 	})
 	if err != nil {
@@ -90,8 +90,8 @@ func (s *Service) SetPaymentReference(ctx context.Context, id ID, a cart.Access,
 	if !valid {
 		return nil, errBadReference
 	}
-	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, l PaymentLedger, _ Head) (Head, error) {
-		return l.SetPaymentReference(ctx, id, attempt, reference)
+	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, _ Head) (Head, error) {
+		return s.ledger.SetPaymentReference(ctx, id, attempt, reference)
 	})
 	if err == nil && c.Attempts.Started != attempt {
 		return nil, errSuperseded
@@ -105,8 +105,8 @@ func (s *Service) SetPaymentReference(ctx context.Context, id ID, a cart.Access,
 // may call it.
 func (s *Service) FailPayment(ctx context.Context, id ID, a cart.Access, attempt int) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
-	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, l PaymentLedger, before Head) (Head, error) {
-		after, err := l.FailPayment(ctx, id, attempt)
+	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, before Head) (Head, error) {
+		after, err := s.ledger.FailPayment(ctx, id, attempt)
 		newlyFailed := before.Attempts.Failed < attempt && attempt <= after.Attempts.Failed
 		if err == nil && newlyFailed {
 			s.counts.paymentsFailed.Add(1)
@@ -121,9 +121,9 @@ func (s *Service) FailPayment(ctx context.Context, id ID, a cart.Access, attempt
 
 // changeAttempt calls change if the checkout has the given attempt, and returns the checkout with the resulting head.
 func (s *Service) changeAttempt(
-	ctx context.Context, id ID, a cart.Access, attempt int, change func(context.Context, PaymentLedger, Head) (Head, error),
+	ctx context.Context, id ID, a cart.Access, attempt int, change func(context.Context, Head) (Head, error),
 ) (*Checkout, error) {
-	c, ledger, err := s.getForPayment(ctx, id, a)
+	c, err := s.getForPayment(ctx, id, a)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (s *Service) changeAttempt(
 	}
 	var head Head
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
-		head, err = change(ctx, ledger, c.Head)
+		head, err = change(ctx, c.Head)
 		return err
 	})
 	if err != nil {
@@ -142,20 +142,18 @@ func (s *Service) changeAttempt(
 	return c, nil
 }
 
-// getForPayment returns a checkout whose payment the caller may change, and the ledger that stores the change.
-func (s *Service) getForPayment(ctx context.Context, id ID, a cart.Access) (*Checkout, PaymentLedger, error) {
+// getForPayment returns a checkout whose payment the caller may change.
+func (s *Service) getForPayment(ctx context.Context, id ID, a cart.Access) (*Checkout, error) {
 	if !a.Trusted {
-		return nil, nil, ErrNotFound
+		return nil, ErrNotFound
 	}
-	ledger, ok := s.ledger.(PaymentLedger)
-	if !ok {
-		return nil, nil, errNoPayments
+	if !s.ledger.storesPayments {
+		return nil, errNoPayments
 	}
 	if err := s.checkGate(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	c, err := s.get(ctx, id, a)
-	return c, ledger, err
+	return s.get(ctx, id, a)
 }
 
 // PaymentPendingError means that a request was rejected because a payment attempt is pending. It wraps a [rules.Error]

@@ -8,8 +8,8 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/base/wire"
 	"cartd/internal/hold"
-	"cartd/internal/wire"
 )
 
 // PreconditionRequired is the reason for rejecting an [OpenRequest] that needs a QuoteID or an ExpectedTotal.
@@ -104,8 +104,7 @@ func (q *OpenRequest) compare(actual *quote.Quote, currency string) error {
 
 // allKnow reports whether all nodes support a wire version.
 func (s *Service) allKnow(version uint64) bool {
-	v, ok := s.carts.(Versioned)
-	return !ok || v.AllKnow(version)
+	return s.carts.versioned == nil || s.carts.versioned.AllKnow(version)
 }
 
 // checkTerms validates the parts of q that concern the total.

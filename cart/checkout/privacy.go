@@ -3,16 +3,14 @@ package checkout
 import (
 	"context"
 	"slices"
-	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/internal/privacy"
 )
 
-func init() {
-	privacy.CheckoutsOf = func(service any) privacy.Checkouts { return privacyService{service.(*Service)} }
-}
+// Privacy returns the operations that export and erase a person's data. They do not check access.
+func (s *Service) Privacy() privacy.Checkouts { return privacyService{s} }
 
 // privacyService adapts a Service to [privacy.Checkouts], where its methods are documented.
 type privacyService struct{ s *Service }
@@ -44,16 +42,16 @@ func (p privacyService) CartsToExport(ctx context.Context, customer string) ([]s
 }
 
 func (p privacyService) Reminders(ctx context.Context, email string) (reminders []privacy.Reminder, err error) {
-	err = p.s.callPrivacyLedger(ctx, batchTimeout, func(ctx context.Context, l privacy.Ledger) error {
-		reminders, err = l.Reminders(ctx, email)
+	err = p.s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
+		reminders, err = p.s.ledger.Reminders(ctx, email)
 		return err
 	})
 	return reminders, err
 }
 
 func (p privacyService) EraseReminders(ctx context.Context, cart rules.ID) error {
-	return p.s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error {
-		_, err := l.EraseAbandoned(ctx, cart)
+	return p.s.callLedger(ctx, p.s.timeout, func(ctx context.Context) error {
+		_, err := p.s.ledger.EraseAbandoned(ctx, cart)
 		return err
 	})
 }
@@ -68,13 +66,4 @@ func (p privacyService) EraseOptions(ctx context.Context, checkout [16]byte) err
 		return err
 	}
 	return p.s.eraseOptions(ctx, c)
-}
-
-// callPrivacyLedger is like callLedger, but does nothing unless the ledger is a [privacy.Ledger].
-func (s *Service) callPrivacyLedger(ctx context.Context, wait time.Duration, call func(context.Context, privacy.Ledger) error) error {
-	l, ok := s.ledger.(privacy.Ledger)
-	if !ok {
-		return nil
-	}
-	return s.callLedger(ctx, wait, func(ctx context.Context) error { return call(ctx, l) })
 }

@@ -36,12 +36,11 @@ func (s *Service) setSoldBy(ctx context.Context, checkouts ...*Checkout) error {
 			undecided = append(undecided, c.Row())
 		}
 	}
-	inspector, ok := s.ledger.(Inspector)
-	if !ok || len(undecided) == 0 {
+	if len(undecided) == 0 {
 		return nil
 	}
 	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
-		soldBy, err := inspector.SoldBy(ctx, undecided)
+		soldBy, err := s.ledger.SoldBy(ctx, undecided)
 		for _, c := range checkouts {
 			c.SoldBy = soldBy[c.ID]
 		}

@@ -27,8 +27,7 @@ const (
 func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts) bool, page func(context.Context, P) (P, error)) job {
 	var start, at P
 	return job{name, reviewSoon, func(ctx context.Context) error {
-		carts, queued := s.carts.(QueuedCarts)
-		skip := queued && at == start && needless(carts)
+		skip := s.carts.queued != nil && at == start && needless(s.carts.queued)
 		if skip {
 			return nil
 		}

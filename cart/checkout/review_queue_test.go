@@ -68,7 +68,7 @@ func (r *region) restart(meanwhile func()) {
 }
 
 func newQueuingRegion(t *testing.T) *region {
-	r := newShop(t).eu
+	r := newShop(t).onSQLite().eu
 	r.restart(func() { r.queue = new(erasureQueue) })
 	return r
 }
@@ -107,15 +107,15 @@ func TestQueuedErasureOutlivesACrash(t *testing.T) {
 
 // pickyLedger rejects every erasure that includes one cart.
 type pickyLedger struct {
-	checkout.Ledger
+	routedLedger
 	rejected rules.ID
 }
 
-func (l pickyLedger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
+func (l pickyLedger) EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
 	if slices.Contains(carts, l.rejected) {
-		return errDead
+		return nil, errDead
 	}
-	return l.Ledger.Erase(ctx, customer, carts, now)
+	return l.routedLedger.EraseDeleted(ctx, carts, now)
 }
 
 func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
@@ -129,7 +129,8 @@ func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
 	r.kill()
 	r.w.sleep(5 * time.Second)
 	_ = r.queue.Enqueue(r.ctx, store.ErasureQueue, ids)
-	r.wrapLedger = func(l checkout.Ledger) checkout.Ledger { return pickyLedger{l, ids[1]} }
+	picky := pickyLedger{r.options.Ledger.(routedLedger), ids[1]}
+	r.wrapLedger = func(checkout.Ledger) checkout.Ledger { return picky }
 	r.boot()
 	r.w.sleep(time.Minute)
 	equal(t, "erasures in the ledger", len(r.w.ledger.erased), 4)

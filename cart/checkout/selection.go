@@ -3,9 +3,9 @@ package checkout
 import (
 	"slices"
 
+	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/selection"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 var (
@@ -46,7 +46,7 @@ func (c *Checkout) openedFor(lines []rules.LineID) bool {
 	if c.optionsErased { // the original line ids are gone
 		return c.Selected == (lines != nil)
 	}
-	return selection.Equal(c.selection(), lines)
+	return quote.SameSelection(c.selection(), lines)
 }
 
 // keysToCheck returns the keys whose sales must be cleared from the cart before d can open. They include those of unselected

@@ -65,8 +65,8 @@ type Options struct {
 
 // Service opens, completes and cancels checkouts on one node. It is safe for concurrent use.
 type Service struct {
-	carts     Carts
-	ledger    Ledger
+	carts     fullCarts
+	ledger    fullLedger
 	quotes    *quote.Service
 	ttl       time.Duration
 	timeout   time.Duration
@@ -97,12 +97,14 @@ func New(o Options) *Service {
 	if o.Quotes == nil {
 		o.Quotes = quote.New(quote.Options{Carts: o.Carts})
 	}
-	return &Service{
-		carts: o.Carts, ledger: o.Ledger, ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
+	s := &Service{
+		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
 		separateGuestOrders: o.SeparateGuestOrders,
 	}
+	s.ledger = completeLedger(o.Ledger, s.now)
+	return s
 }
 
 // DefaultTimeout is the default of [Options.Timeout].
@@ -138,6 +140,8 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return errNoHolds
 	case errors.Is(err, hold.ErrPaused):
 		return errHoldsPaused
+	case errors.Is(err, errNotSelective):
+		return errNoEraser
 	case errors.Is(err, ErrNoPayments):
 		return errNoPayments
 	case errors.Is(err, ErrNotFound):

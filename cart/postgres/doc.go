@@ -1,6 +1,6 @@
 // Package postgres implements [store.Store] on a PostgreSQL database.
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //
 // # Commits
 //

@@ -93,12 +93,8 @@ func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (M
 	return migrateSchema(ctx, s.source, s.opts, schema, versions)
 }
 
-func init() {
-	additions.OpenSidecar = func(sidecar any) *sql.DB {
-		s := sidecar.(*Sidecar)
-		return s.source.openDB(s.opts)
-	}
-}
+// OpenDB returns connections of their own to the sidecar's database, for changes of its schema. The caller must close them.
+func (s *Sidecar) OpenDB() *sql.DB { return s.source.openDB(s.opts) }
 
 // ErrLargeTable is returned by [Sidecar.AddIndex] if it may not wait for a concurrent build.
 var ErrLargeTable = additions.ErrLargeTable

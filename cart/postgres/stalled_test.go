@@ -229,7 +229,7 @@ func TestFrozenAdditionLosesItsLocks(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer dead.Close()
-		db := additions.OpenSidecar(dead)
+		db := dead.OpenDB()
 		defer db.Close()
 		frozen := freezer.FreezeBefore(func(m pgtest.Message) bool { return bytes.HasPrefix(m.Body, []byte("commit")) })
 		var indexing sync.WaitGroup

@@ -10,18 +10,24 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/selection"
 )
 
 // Quote updates the outdated prices, titles and images of a cart, and returns the resulting state with its quote. If
 // nothing differs, it writes nothing. A shop that does not respond is no error: the quote then has no total, and a
 // [PricingUnavailable] message.
 func (s *Service) Quote(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, Quote, error) {
+	return s.QuoteLines(ctx, id, a, c, nil)
+}
+
+// QuoteLines is like [Service.Quote], but reprices and quotes only the given lines. Nil stands for the whole cart.
+func (s *Service) QuoteLines(
+	ctx context.Context, id rules.ID, a cart.Access, c *rules.Context, lines []rules.LineID,
+) (*rules.State, Quote, error) {
 	state, err := s.carts.Read(ctx, id, a, c)
 	if err != nil {
 		return nil, Quote{}, err
 	}
-	r := request{service: s, id: id, access: a, prices: s.pricer.Prices(), texts: true}
+	r := request{service: s, id: id, access: a, lines: lines, prices: s.pricer.Prices(), texts: true}
 	return r.display(ctx, state)
 }
 
@@ -30,6 +36,7 @@ type request struct {
 	service *Service
 	id      rules.ID
 	access  cart.Access
+	lines   []rules.LineID // the selection
 	prices  cart.Prices
 	// texts makes a different title or image a reason to update a line. Opening a checkout leaves them alone unless the
 	// price changes too, because a back end that never asks for quotes may have set its own.
@@ -37,13 +44,13 @@ type request struct {
 	notForSale []rules.LineView // set by display
 }
 
-// display reprices the cart, which was read as state, and returns the result with its quote. If ctx has a selection,
+// display reprices the cart, which was read as state, and returns the result with its quote. If r has a selection,
 // only those lines are repriced and quoted.
 func (r *request) display(ctx context.Context, state *rules.State) (*rules.State, Quote, error) {
 	s := r.service
 	ctx, span := s.begin(ctx, Display)
 	defer span.End()
-	view := r.view(ctx, state)
+	view := r.view(state)
 	if err := s.gate(); err != nil {
 		check := rules.Catalogs{}.Check(view.State(), false)
 		return state, s.withoutShop(span, &view, messagesOf(&check)), nil
@@ -62,7 +69,7 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		// Lines that were added meanwhile keep the price of their add. A checkout verifies it.
 		messages = priceChanges(check.Outdated, repriced)
 		state = repriced
-		view = r.view(ctx, state)
+		view = r.view(state)
 		check = r.prices.Check(view.State(), false)
 	}
 	if view.Selection != nil && len(view.Lines) == 0 {
@@ -86,9 +93,9 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 	return state, q, nil
 }
 
-// view returns the view of the lines of state that ctx selects.
-func (r *request) view(ctx context.Context, state *rules.State) rules.View {
-	v := rules.View{Selection: selection.FromContext(ctx)}
+// view returns the view of the selected lines of state.
+func (r *request) view(state *rules.State) rules.View {
+	v := rules.View{Selection: r.lines}
 	v.Read(r.id, state, r.service.carts.Limits())
 	return v
 }
@@ -102,7 +109,7 @@ func (r *request) check(ctx context.Context, state, whole *rules.State) rules.Pr
 		return check
 	}
 	if whole != nil && whole != state {
-		selected := r.view(ctx, whole)
+		selected := r.view(whole)
 		r.prices.Check(selected.State(), r.texts)
 	}
 	ctx, cancel := r.service.shopContext(ctx)
@@ -116,7 +123,7 @@ func (r *request) askForDisplay(ctx context.Context, v *rules.View) (Response, b
 	s := r.service
 	ctx, cancel := s.shopContext(ctx)
 	defer cancel()
-	version := v.Version() ^ xxhash.Sum64String(selection.Key(v.Selection)) // to the shop, another selection is another cart
+	version := v.Version() ^ xxhash.Sum64String(selectionKey(v.Selection)) // to the shop, another selection is another cart
 	response, shared, err := s.cache.get(ctx, r.id, version, func() (Response, error) {
 		response, err := s.shop.Quote(ctx, Display, v)
 		response.PrivateMetadata, response.Holds = nil, nil
@@ -150,5 +157,5 @@ func (s *Service) countUnavailable(span trace.Span) {
 func (s *Service) withoutShop(span trace.Span, v *rules.View, messages []Message) Quote {
 	s.countUnavailable(span)
 	messages = append(messages, Message{Code: PricingUnavailable, Severity: Error, Detail: unavailableDetail})
-	return Quote{Selection: selection.Found(v), Subtotal: v.Subtotal, Messages: append(messages, emailMessages(v)...)}
+	return Quote{Selection: selectedLines(v), Subtotal: v.Subtotal, Messages: append(messages, emailMessages(v)...)}
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
-	"cartd/internal/selection"
 )
 
 // identify returns the ID of a quote with the given total and prices for the cart v. It returns "" until all nodes are
@@ -43,7 +42,7 @@ func idOf(v *rules.View, total int64, repriced []rules.LineView) string {
 	terms.add("shipping_option", option)
 	terms.addAddress("shipping_address.", &shipping)
 	terms.addAddress("billing_address.", &billing)
-	terms.add("line_item_ids", selection.Key(selection.Found(v)))
+	terms.add("line_item_ids", selectionKey(selectedLines(v)))
 	terms.addPrices(repriced)
 
 	sum := sha256.Sum256(terms)

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
-	"cartd/internal/selection"
 )
 
 // priceChanges returns a message for each of the outdated lines that has another price in the state now. A line that
@@ -48,7 +47,7 @@ func messagesOf(check *rules.PriceCheck) (messages []Message) {
 func assemble(v *rules.View, own []Message, r *Response) Quote {
 	priced := applyPrices(v, r.Prices, linesNotForSale(own))
 	q := Quote{
-		Selection:       selection.Found(v),
+		Selection:       selectedLines(v),
 		Repriced:        priced.repriced,
 		Subtotal:        priced.subtotal,
 		Adjustments:     r.Adjustments,

@@ -15,7 +15,12 @@ type Opening struct {
 
 // Open returns the Opening for a request that is authorized for the cart id.
 func (s *Service) Open(id rules.ID, a cart.Access) *Opening {
-	return &Opening{request: request{service: s, id: id, access: a, prices: s.pricer.Prices()}}
+	return s.OpenLines(id, a, nil)
+}
+
+// OpenLines is like [Service.Open], for a checkout of only the given lines. Nil stands for the whole cart.
+func (s *Service) OpenLines(id rules.ID, a cart.Access, lines []rules.LineID) *Opening {
+	return &Opening{request: request{service: s, id: id, access: a, lines: lines, prices: s.pricer.Prices()}}
 }
 
 var (

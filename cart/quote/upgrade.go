@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"cartd/cart/rules"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 // versioned is an optional interface of [Carts]. Without it, all nodes are assumed to run this release.

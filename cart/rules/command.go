@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
-	"cartd/internal/wire"
+	"cartd/internal/base/wire"
 )
 
 // Command is one requested edit of a cart. It becomes at most one event.

@@ -2,7 +2,7 @@
 // text validation and views. Apart from generating random ids and tokens, its functions depend only on their arguments.
 // It uses no store, network, clock or goroutine. Package cart applies these rules to the carts that it keeps.
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //
 // A request passes through three stages:
 //

@@ -1,7 +1,7 @@
 // Package sqlite implements [store.Store] in a local directory, with a SQLite database and a write-ahead journal of its
 // own.
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //
 // # Commits
 //

@@ -12,10 +12,6 @@ import (
 // transaction may be idle, so that a frozen process loses its locks.
 var Postgres Engine = postgres{}
 
-// OpenSidecar returns such connections to the database of a *Sidecar of package cart/postgres. That package sets this
-// variable, because it may not export new methods. The caller must close the result.
-var OpenSidecar func(sidecar any) *sql.DB
-
 type postgres struct{}
 
 func (postgres) selectState(s *Schema) string { return s.selectState }

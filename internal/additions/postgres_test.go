@@ -48,7 +48,7 @@ func connect(t *testing.T, url string) database {
 		t.Fatal(err)
 	}
 	t.Cleanup(sidecar.Close)
-	db := additions.OpenSidecar(sidecar)
+	db := sidecar.OpenDB()
 	t.Cleanup(func() { _ = db.Close() })
 	return database{t, url, sidecar, db}
 }

@@ -57,7 +57,7 @@ func (s Service) Find(ctx context.Context, email string) (d Data, err error) {
 		}
 	}
 	if s.Checkouts != nil {
-		d.Reminders, err = privacy.CheckoutsOf(s.Checkouts).Reminders(ctx, email)
+		d.Reminders, err = s.Checkouts.Privacy().Reminders(ctx, email)
 		if err != nil {
 			return Data{}, err
 		}
@@ -206,7 +206,7 @@ func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Dur
 	if s.Checkouts == nil {
 		return nil
 	}
-	ledger := privacy.CheckoutsOf(s.Checkouts)
+	ledger := s.Checkouts.Privacy()
 	for _, id := range d.exclusive {
 		if err := ledger.EraseCart(ctx, id); err != nil {
 			return err
@@ -230,14 +230,14 @@ func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Dur
 // eraseCart erases a cart. It only clears one with another person's order, because a tombstone would erase that order too.
 func (s Service) eraseCart(ctx context.Context, d Data, c store.Listed, want store.Durability) error {
 	if slices.Contains(d.exclusive, c.ID) {
-		return privacy.EraseCart(ctx, s.Carts, c.ID, want)
+		return s.Carts.EraseGuest(ctx, c.ID, want)
 	}
-	return privacy.ClearCart(ctx, s.Carts, c, want)
+	return s.Carts.ClearPersonal(ctx, c, want)
 }
 
 func (s Service) eraseOptions(ctx context.Context, checkouts []*checkout.Checkout) error {
 	for _, c := range checkouts {
-		if err := privacy.CheckoutsOf(s.Checkouts).EraseOptions(ctx, c.ID); err != nil {
+		if err := s.Checkouts.Privacy().EraseOptions(ctx, c.ID); err != nil {
 			return err
 		}
 	}

@@ -24,9 +24,6 @@ type Ledger interface {
 // ErrNoTables is returned by a ledger that is not set up to store holds.
 var ErrNoTables = errors.New("the ledger has no tables for holds")
 
-// ReadUsage returns the usage of a key from a *checkout.Service. Package checkout sets it, because that package is frozen.
-var ReadUsage func(ctx context.Context, service any, key string) (Usage, error)
-
 // Usage is the quantity of a key that checkouts have taken.
 type Usage struct {
 	Sold    int64 // by completed checkouts

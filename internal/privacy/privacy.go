@@ -39,7 +39,7 @@ type Ledger interface {
 	Reminders(ctx context.Context, email string) ([]Reminder, error)
 }
 
-// Checkouts extends *checkout.Service, whose package is frozen.
+// Checkouts is the part of the checkout service that exports and erasures need.
 type Checkouts interface {
 	// RecordMerge makes the exports and erasures of the customer into cover the customer from. While the ledger is
 	// unavailable, it retries in the background.
@@ -60,13 +60,3 @@ type Checkouts interface {
 	// EraseCart removes the personal data of an erased guest cart from the ledger, without waiting for a payment.
 	EraseCart(ctx context.Context, cart rules.ID) error
 }
-
-// CheckoutsOf extends a *checkout.Service. Package checkout sets it.
-var CheckoutsOf func(service any) Checkouts
-
-// EraseCart erases a guest cart in a *cart.Service, even if the cart is merged. A missing cart is not an error. Package cart
-// sets it.
-var EraseCart func(ctx context.Context, service any, id rules.ID, want store.Durability) error
-
-// ClearCart is like EraseCart, but deletes only the personal registers that c has, so that the cart's checkouts keep their data.
-var ClearCart func(ctx context.Context, service any, c store.Listed, want store.Durability) error

@@ -1,6 +1,6 @@
 // Package ledgertest provides conformance tests for implementations of checkout.Ledger. Every ledger must pass [Run].
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 package ledgertest
 
 import (

@@ -2,7 +2,7 @@
 // connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
 // trip.
 //
-// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //
 // # Synchronous standbys
 //

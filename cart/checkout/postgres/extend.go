@@ -23,7 +23,7 @@ const (
 )
 
 func (w *watched) apply(ctx context.Context, mode additions.Mode) additions.Result {
-	db := additions.OpenSidecar(w.db)
+	db := w.db.OpenDB()
 	defer func() { _ = db.Close() }() // all work is already committed
 	return additions.Ledger.Apply(ctx, db, additions.Postgres, mode)
 }

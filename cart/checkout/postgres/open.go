@@ -119,7 +119,7 @@ func MigrateWith(ctx context.Context, url string, opts Options) (store.Migration
 	if err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
-	direct := additions.OpenSidecar(db)
+	direct := db.OpenDB()
 	defer func() { _ = direct.Close() }() // all work is already committed
 	if err := additions.Ledger.Migrate(ctx, direct, additions.Full, log); err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)

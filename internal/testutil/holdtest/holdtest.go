@@ -1,4 +1,4 @@
-// Package holdtest adds holds to the offers of package ledgertest, which is frozen.
+// Package holdtest adds holds to the offers of package ledgertest.
 package holdtest
 
 import (

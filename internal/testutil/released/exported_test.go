@@ -14,7 +14,7 @@ import (
 // nameList is the file that lists the exported names, one per line.
 const nameList = "internal/testutil/released/exported.txt"
 
-// openPackages are the packages that may gain exported names. All others are frozen.
+// openPackages are the packages that may gain exported names without listing them.
 var openPackages = []string{"api", "api/client", "api/shop"}
 
 func TestExportedNames(t *testing.T) {
@@ -22,9 +22,9 @@ func TestExportedNames(t *testing.T) {
 	module := output(t, ".", "go", "list", "-m")
 	added, removed := compareNames(listedNames(t), exportedNames(module, importable(t, testutil.Path())))
 	if len(added) > 0 {
-		t.Errorf("these exported names are new, but only %s may grow:\n\n%s\n\n"+
-			"Unexport them, or move them to an internal package that no frozen package exposes.\n"+
-			"If a feature must add a field to a released type, copy its lines to the end of %s, under a comment that says why.",
+		t.Errorf("these exported names are new, but only %s may grow freely:\n\n%s\n\n"+
+			"Unexport them, or move them to an internal package that no other package exposes.\n"+
+			"If a feature must add a method or a field to a concrete type, copy its lines to the end of %s, under a comment that says why.",
 			strings.Join(openPackages, ", "), strings.Join(added, "\n"), nameList)
 	}
 	if len(removed) > 0 {
@@ -35,7 +35,7 @@ func TestExportedNames(t *testing.T) {
 	}
 }
 
-// compareNames returns the names of frozen packages that are not listed, and the listed names that are missing.
+// compareNames returns the names outside openPackages that are not listed, and the listed names that are missing.
 func compareNames(listed, current []string) (added, removed []string) {
 	added = slices.DeleteFunc(without(current, listed), func(name string) bool {
 		pkg, _, _ := strings.Cut(name, ".")
