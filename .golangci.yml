@@ -316,6 +316,7 @@ linters:
             - cartd/cart$
             - cartd/cart/quote$
             - cartd/cart/rules$
+            - cartd/internal/base/phrase$
             - cartd/internal/hold$
             - github.com/standard-webhooks/standard-webhooks/libraries/go
             - go.opentelemetry.io/otel

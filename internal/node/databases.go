@@ -24,7 +24,10 @@ func (n *Node) awaitsAdmission() bool {
 }
 
 // mayHaveWrongDatabase reports whether what this node saves may not reach its region's database.
-func (n *Node) mayHaveWrongDatabase() bool { return n.region != nil && n.awaitsAdmission() }
+func (n *Node) mayHaveWrongDatabase() bool {
+	needsAdmission := n.config.DatabaseURL != "" && len(n.config.Cluster.Join) > 0
+	return needsAdmission && n.joining.Load()
+}
 
 // databaseRefusal returns a message for the operator if the nodes at --join use another database. Otherwise it returns "".
 func (n *Node) databaseRefusal() string {
