@@ -155,7 +155,7 @@ func runNemesis(c *cluster, n nemesis) row {
 	c.faultStart = time.Now()
 	n.fault(c)
 	faultEnd := time.Now()
-	if n.lossWindow > 0 {
+	if n.lossWindow > 0 || n.zones {
 		// A shopper that saw a lost write would retry with its context for 5 s before dropping it. Cancel the requests
 		// instead of waiting.
 		for _, n := range c.nodes {
