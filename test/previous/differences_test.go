@@ -3,6 +3,7 @@
 package previous
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,12 +11,15 @@ import (
 	"cartd/internal/testutil"
 )
 
+var operationPrefix = regexp.MustCompile(`^[A-Z]+ /\S+: `)
+
 // report fails the test for each difference that is not accepted.
 func report(t *testing.T, differences []string) {
 	t.Helper()
 	accepted := lines(testutil.ReadFile(t, ".ci", "accepted.txt"))
 	for _, difference := range slices.Compact(slices.Sorted(slices.Values(differences))) {
-		if !slices.Contains(accepted, difference) {
+		inAnyOperation := operationPrefix.ReplaceAllString(difference, "")
+		if !slices.Contains(accepted, difference) && !slices.Contains(accepted, inAnyOperation) {
 			t.Errorf("DIFFERENT: %s", difference)
 		}
 	}
