@@ -265,15 +265,32 @@ func TestNonOwnerSavesAnUnconfirmedChangeWithoutItsBase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := newFakeReplicator()
 		s := start(t, Options{Store: newFakeStore(), Replicator: peers, Tolerate: 2})
-		s.Keep(noSlots, noSlots)
 		x := newPeerCart(t, time.Now(), 2)
 		peers.serveFetch(x.id, x.states[2])
+		deliver(t, s, x.id, whole(x.states[0]))
 		deliver(t, s, x.id, payload(x.deltas[2]))
+		s.Keep(noSlots, noSlots)
 		testutil.Sleep(3 * tick)
 		if !s.Saved(x.id) {
 			t.Error("the change is still unsaved")
 		}
 	})
+}
+
+func TestLocalStoreHoldsNoChangeWithoutItsCart(t *testing.T) {
+	for _, owner := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := start(t, Options{Store: newFakeStore(), Replicator: newFakeReplicator()})
+			if !owner {
+				s.Keep(noSlots, noSlots)
+			}
+			x := newPeerCart(t, time.Now(), 2)
+			if held, lacks := s.Deliver(1, x.id, payload(x.deltas[2])); held || !lacks {
+				t.Errorf("owner %v: got held %v, lacks %v; want a request for the whole cart", owner, held, lacks)
+			}
+			deliver(t, s, x.id, whole(x.states[2]))
+		})
+	}
 }
 
 // Non-owners hold a write in place of a hung owner, if the stores are local or the shared database is unavailable.

@@ -494,6 +494,8 @@ func (c *checker) storesDiffer() string {
 	return ""
 }
 
+const digestsOf = "the digests of"
+
 // digestsDiffer describes two owners of a slot whose digests differ, or returns "" if there are none.
 func (c *checker) digestsDiffer() string {
 	live := c.world.live()
@@ -506,7 +508,7 @@ func (c *checker) digestsDiffer() string {
 			case first[slot] == nil:
 				first[slot], digest[slot] = n, d
 			case d != digest[slot]:
-				return fmt.Sprintf("the digests of %s and %s differ: %s", first[slot].name(), n.name(), c.versions(slot, first[slot], n))
+				return fmt.Sprintf(digestsOf+" %s and %s differ: %s", first[slot].name(), n.name(), c.versions(slot, first[slot], n))
 			}
 		}
 	}

@@ -488,7 +488,16 @@ func (w *world) probeAllNodes() {
 		w.writeSilently()
 	}
 	reason, within := "", saveTimeout+w.multiRegionExtra()
-	if !w.until(within, func() bool { reason = cmp.Or(w.check.differences(true), w.check.stillPending()); return reason == "" }) {
+	converged := func() bool {
+		reason = cmp.Or(w.check.stillPending(), w.check.differences(true))
+		return reason == ""
+	}
+	// If only an index entry is stale, routine repair corrects it. That visits one peer per second.
+	round := time.Duration(len(w.live())) * time.Second
+	if !w.until(within, converged) && strings.HasPrefix(reason, digestsOf) && round > within {
+		w.until(round-within, converged)
+	}
+	if reason != "" {
 		w.fail("convergence", "%v after the last write: %s", within, reason)
 		return
 	}
