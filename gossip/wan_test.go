@@ -325,6 +325,7 @@ func TestJoinersAsBridges(t *testing.T) {
 
 		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // their seed does not exist
 		awaitBridges(t, append(regions, mars)...)
+		testutil.Sleep(100 * time.Millisecond) // the first advert follows a tick after the link
 		for _, n := range mars {
 			if s := n.Status(); s.Self.State != replication.Joining || !s.Core.Regions[0].Reachable {
 				t.Errorf("%+v", s.Core.Regions)
