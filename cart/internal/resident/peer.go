@@ -24,7 +24,7 @@ const (
 // encoded delta, and a whole state is a delta with an empty base.
 //
 // held reports that this node now has the changes, and keeps them until they are saved. lacks reports that the delta's
-// base is missing, so the peer should send the whole state. If both are false, the payload was rejected.
+// base may be missing, so the peer should send the whole state. If both are false, the payload was rejected.
 func (t *Table) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks bool) {
 	d := t.decodePeerDelta(payload)
 	if d == nil {

@@ -130,5 +130,5 @@ func (t *Table) checkZones() error {
 
 var errNoOtherZone = &rules.Error{
 	Reason: rules.NotDurable,
-	Detail: "zones=2 needs PostgreSQL or a node in another zone, and this node reaches neither; nothing was changed, so retry at another node",
+	Detail: "the level zones=2 needs PostgreSQL or a node in another zone, and this node reaches neither; nothing was changed, so retry at another node",
 }
