@@ -32,6 +32,7 @@ POST   /v1/carts/{cart_id}/operations                  404    200   404         
 GET    /v1/carts/{cart_id}/events                      404    200   404         200    404          404      404   200        404          404       200   200     401
 POST   /v1/carts/{cart_id}/events/tickets              404    201   404         404    404          404      404   201        404          404       201   201     401
 GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   200     401
+GET    /v1/carts/{cart_id}/obstacles                   401    401   401         401    401          403      403   403        403          403       200   200     401
 POST   /v1/carts/{cart_id}/quote                       404    200   404         404    404          404      404   200        404          404       403   403     401
 POST   /v1/carts/{cart_id}/tokens                      403    403   403         403    403          403      403   201        404          404       403   403     401
 POST   /v1/carts/{cart_id}/checkout                    404    200   404         404    404          404      404   200        404          404       403   403     401
@@ -73,6 +74,7 @@ POST   /v1/carts/{cart_id}/operations                  404    404   404         
 GET    /v1/carts/{cart_id}/events                      404    404   404         200    404          200      404   200        200          404       200   200     401
 POST   /v1/carts/{cart_id}/events/tickets              404    404   404         404    404          201      404   201        201          404       201   201     401
 GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   200     401
+GET    /v1/carts/{cart_id}/obstacles                   401    401   401         401    401          403      403   403        403          403       200   200     401
 POST   /v1/carts/{cart_id}/quote                       404    404   404         404    404          200      404   200        200          404       403   403     401
 POST   /v1/carts/{cart_id}/tokens                      403    403   403         403    403          403      403   422        422          404       403   403     401
 POST   /v1/carts/{cart_id}/checkout                    404    404   404         404    404          200      404   200        200          404       403   403     401

@@ -78,6 +78,7 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 		s.fail(w, r, err)
 		return
 	}
+	noteAffected(w, carts, checkouts)
 	b := appendString([]byte(`{"customer_id":`), customer)
 	b = s.appendExported(b, carts, removedLines(carts), checkouts)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))

@@ -24,9 +24,10 @@ type caller struct {
 	token    rules.Token // not yet verified; package cart compares it with the cart's
 	hasToken bool
 
-	key    keyHash // hash of the API key, under either scheme
-	scopes Scopes  // scopes of a valid Bearer key; otherwise zero
-	agent  Scopes  // scopes of a valid Shopper key, which grant the request nothing but naming a customer
+	key     keyHash // hash of the API key, under either scheme
+	keyName string  // as of the start of the request, because the key may be revoked before it is recorded
+	scopes  Scopes  // scopes of a valid Bearer key; otherwise zero
+	agent   Scopes  // scopes of a valid Shopper key, which grant the request nothing but naming a customer
 
 	customer  string    // customer ID, from the JWT or Cart-Customer
 	jwt       string    // unverified until resolveCustomer has run
@@ -75,10 +76,10 @@ func (a *authenticator) identify(r *http.Request) caller {
 func (c *caller) parseAuthorization(authorization string) (ok bool) {
 	c.key, ok = keyIn(authorization, "Bearer")
 	if ok {
-		c.scopes = c.auth.keys().scopesOf(c.key)
+		c.scopes, c.keyName = c.auth.keys().lookUp(c.key)
 	} else if key, ok := keyIn(authorization, shopperScheme); ok {
 		c.key = key
-		c.agent = c.auth.keys().scopesOf(key)
+		c.agent, c.keyName = c.auth.keys().lookUp(key)
 	}
 	if c.hasKey() {
 		return true
@@ -117,15 +118,18 @@ func credentials(h http.Header) []string {
 
 // callerOf returns the caller of the request that w responds to. The result is valid until the handler returns. The
 // caller is stored in the exchange because a context value would cost allocations.
-func callerOf(w http.ResponseWriter) *caller {
+func callerOf(w http.ResponseWriter) *caller { return &exchangeOf(w).caller }
+
+// exchangeOf returns the exchange that w wraps, or an empty one.
+func exchangeOf(w http.ResponseWriter) *exchange {
 	for {
 		switch x := w.(type) {
 		case *exchange:
-			return &x.caller
+			return x
 		case interface{ Unwrap() http.ResponseWriter }:
 			w = x.Unwrap()
 		default:
-			return new(caller)
+			return new(exchange)
 		}
 	}
 }

@@ -167,7 +167,11 @@ func (s *Server) perform(w http.ResponseWriter, r *http.Request, checkoutID Chec
 	ctx, cancel := s.deadline(r)
 	defer cancel()
 	id, _ := checkout.ParseID(checkoutID) // a malformed ID becomes zero and is handled like an unknown ID
-	return act(ctx, id, callerOf(w).access())
+	c, err := act(ctx, id, callerOf(w).access())
+	if err == nil && endpointOf(r).action != "" {
+		noteAffected(w, nil, []*checkout.Checkout{c})
+	}
+	return c, err
 }
 
 // writeCheckout responds with the fields of c that the caller may see.

@@ -42,21 +42,22 @@ func (s *Server) ListCheckouts(w http.ResponseWriter, r *http.Request) {
 // sellingFilters are the parameters of a checkout list that releases without totals reject.
 var sellingFilters = []string{"order_id", "customer_id", "email", "completed_from", "completed_before", "order"}
 
+var checkoutParameters = slices.Concat(
+	[]string{"cart_id", "state", "payment_state", "payment_reference"}, sellingFilters, []string{"cursor", "limit"})
+
 func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
-	parameters := parseQuery(r, slices.Concat([]string{"cart_id", "state", "payment_state"}, sellingFilters, []string{"cursor", "limit"})...)
+	parameters := parseQuery(r, checkoutParameters...)
 	q := checkout.Query{
-		State:           checkout.State(parameters.oneOf("state", "open", "completed", "cancelled", "expired")),
-		OrderID:         parameters.Get("order_id"),
-		Customer:        parameters.customer(),
-		PaymentState:    checkout.PaymentState(parameters.oneOf("payment_state", "pending", "completed", "failed", "cancelled", "expired")),
-		CompletedFrom:   parameters.time("completed_from"),
-		CompletedBefore: parameters.time("completed_before"),
-		NewestFirst:     parameters.oneOf("order", "oldest", "newest") == "newest",
-		After:           parseCursor(parameters.Get("cursor")),
-		Limit:           parameters.limit(),
-	}
-	if len(q.OrderID) > checkout.MaxOrderID || !utf8.ValidString(q.OrderID) || strings.ContainsRune(q.OrderID, 0) {
-		parameters.invalid("order_id", "text of at most "+strconv.Itoa(checkout.MaxOrderID)+" bytes")
+		State:            checkout.State(parameters.oneOf("state", "open", "completed", "cancelled", "expired")),
+		OrderID:          parameters.text("order_id", checkout.MaxOrderID),
+		Customer:         parameters.customer(),
+		PaymentState:     checkout.PaymentState(parameters.oneOf("payment_state", "pending", "completed", "failed", "cancelled", "expired")),
+		PaymentReference: parameters.text("payment_reference", checkout.MaxReference),
+		CompletedFrom:    parameters.time("completed_from"),
+		CompletedBefore:  parameters.time("completed_before"),
+		NewestFirst:      parameters.oneOf("order", "oldest", "newest") == "newest",
+		After:            parseCursor(parameters.Get("cursor")),
+		Limit:            parameters.limit(),
 	}
 	if parameters.Get("email") != "" { // earlier releases ignored an empty one
 		q.Email = parameters.email()
@@ -74,6 +75,16 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	return q, err
 }
 
+// text parses a filter that the ledger compares with a column of text.
+func (q *query) text(name string, maxBytes int) string {
+	value := q.Get(name)
+	storable := utf8.ValidString(value) && !strings.ContainsRune(value, 0)
+	if len(value) > maxBytes || !storable {
+		q.invalid(name, "text of at most "+strconv.Itoa(maxBytes)+" bytes")
+	}
+	return value
+}
+
 // cursorOf encodes q.After as a pagination cursor, with a checksum that binds it to q's filters. It returns "" if
 // q.After is nil.
 func cursorOf(q checkout.Query) string {
@@ -88,6 +99,9 @@ func cursorOf(q checkout.Query) string {
 	}
 	if q.PaymentState != "" {
 		covered = fmt.Appendf(covered, "%q", q.PaymentState)
+	}
+	if q.PaymentReference != "" {
+		covered = fmt.Appendf(covered, " reference %q", q.PaymentReference)
 	}
 	sum := crc32.ChecksumIEEE(append(covered, q.Email...))
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, sum))

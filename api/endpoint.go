@@ -11,6 +11,7 @@ type endpoint struct {
 	handle func(*Server, http.ResponseWriter, *http.Request)
 
 	audience audience
+	action   action // if not empty, each use of an API key is recorded under this name
 	waitsFor dependencies
 	body     bodyKind
 	stores   stored // what it charges to the daily quotas

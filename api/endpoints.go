@@ -24,6 +24,7 @@ const (
 	quoteRoute       = cartRoute + "/quote"
 	tokensRoute      = cartRoute + "/tokens"
 	explanationRoute = cartRoute + "/explanation"
+	obstaclesRoute   = cartRoute + "/obstacles"
 	myCartRoute      = "/v1/me/cart"
 	mergeRoute       = myCartRoute + "/merge"
 	customerRoute    = "/v1/customers/{customer_id}"
@@ -59,7 +60,7 @@ var endpoints = []endpoint{
 			added(wire.Orders, "shipping_address", "billing_address").onlyAtOwner(), // older nodes reject or do not normalize some addresses
 		},
 	},
-	{method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, ownerSince: ledgerSince},
+	{method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, action: eraseCart, ownerSince: ledgerSince},
 	{
 		method: "POST", pattern: lineItemsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 		fields: []newInput{added(rules.WireSelling, "adjustable"), added(wire.Orders, "hold_price")},
@@ -118,7 +119,7 @@ var endpoints = []endpoint{
 		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
 	},
 	{
-		method: "POST", pattern: failRoute, handle: (*Server).failPayment, audience: anyKey,
+		method: "POST", pattern: failRoute, handle: (*Server).failPayment, audience: anyKey, action: endPayment,
 		waitsFor: theLedger, since: rules.WireSelling,
 	},
 	{
@@ -143,24 +144,32 @@ var endpoints = []endpoint{
 	},
 	{method: "GET", pattern: explanationRoute, audience: staff, since: rules.WireCustomers},
 	{
-		method: "GET", pattern: checkoutsRoute, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
-		parameters: []newInput{added(rules.WireSelling, sellingFilters...), added(wire.Orders, "payment_state")},
+		method: "GET", pattern: obstaclesRoute, handle: (*Server).getObstacles, audience: staff,
+		waitsFor: theLedger | theShop, since: wire.Launch,
 	},
 	{
-		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice,
+		method: "GET", pattern: checkoutsRoute, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
+		parameters: []newInput{
+			added(rules.WireSelling, sellingFilters...),
+			added(wire.Orders, "payment_state"),
+			added(wire.Launch, "payment_reference"),
+		},
+	},
+	{
+		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice, action: eraseCheckout,
 		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
 	},
-	{method: "GET", pattern: customerRoute, audience: backOffice, waitsFor: theLedger, since: rules.WireCustomers},
+	{method: "GET", pattern: customerRoute, audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: rules.WireCustomers},
 	{
-		method: "DELETE", pattern: customerRoute, audience: backOffice, waitsFor: theLedger, since: rules.WireCustomers,
+		method: "DELETE", pattern: customerRoute, audience: backOffice, action: eraseCustomer, waitsFor: theLedger, since: rules.WireCustomers,
 		parameters: []newInput{added(rules.WireSelling, eraseOptions)},
 	},
 	{
-		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest, audience: backOffice,
+		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest, audience: backOffice, action: exportGuest,
 		waitsFor: theLedger, since: wire.Orders,
 	},
 	{
-		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest, audience: backOffice,
+		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest, audience: backOffice, action: eraseGuest,
 		waitsFor: theLedger, since: wire.Orders,
 	},
 

@@ -27,6 +27,8 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)
 		defer cancel()
+		carts, checkouts, _ := s.customerData(ctx, customer) // data that cannot be read must still be erased
+		noteAffected(w, carts, checkouts)
 		reached, found, err = s.eraseCustomer(ctx, q)
 	}
 	if err != nil {

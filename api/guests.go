@@ -26,6 +26,7 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	noteAffected(w, data.Carts, data.Checkouts)
 	b := appendString([]byte(`{"email":`), email)
 	b = s.appendExported(b, data.Carts, data.Removed, data.Checkouts)
 	b = appendList(append(b, `,"events":`...), data.Reminders, appendReminder)
@@ -52,6 +53,7 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	data, err := s.guests().Find(ctx, email)
 	if err == nil {
+		noteAffected(w, data.Carts, data.Checkouts)
 		err = s.guests().Erase(ctx, data, options, s.durability)
 	}
 	if err != nil {

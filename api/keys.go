@@ -72,6 +72,7 @@ const MaxKeys = 1000
 // Keys is a set of valid API keys. It stores only their SHA-256 hashes.
 type Keys struct {
 	scopes map[keyHash]Scopes
+	nameOf map[keyHash]string
 	names  []string
 }
 
@@ -81,7 +82,7 @@ type Keys struct {
 // The error identifies the first invalid line, and the keys from all valid lines are returned along with it. Errors
 // never quote the hash field, which might contain a real key by mistake.
 func ParseKeys(text string) (*Keys, error) {
-	k := &Keys{scopes: make(map[keyHash]Scopes), names: []string{}}
+	k := &Keys{scopes: make(map[keyHash]Scopes), nameOf: make(map[keyHash]string), names: []string{}}
 	var first error
 	n := 0
 	for line := range strings.Lines(text) {
@@ -127,11 +128,12 @@ func (k *Keys) add(fields []string) error {
 		return errors.New("duplicate key")
 	}
 	k.scopes[sum] = scopes
+	k.nameOf[sum] = name
 	k.names = append(k.names, name)
 	return nil
 }
 
-// Equal reports whether k and other contain the same keys with the same scopes.
+// Equal reports whether k and other contain the same keys with the same scopes. It ignores their names.
 func (k *Keys) Equal(other *Keys) bool { return maps.Equal(k.scopes, other.scopes) }
 
 // Names returns the names of the keys, in file order.
@@ -157,4 +159,12 @@ func (k *Keys) scopesOf(key keyHash) Scopes {
 		return 0
 	}
 	return k.scopes[key]
+}
+
+// lookUp is like scopesOf, but also returns the key's name.
+func (k *Keys) lookUp(key keyHash) (_ Scopes, name string) {
+	if k == nil {
+		return 0, ""
+	}
+	return k.scopes[key], k.nameOf[key]
 }

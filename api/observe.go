@@ -22,7 +22,7 @@ import (
 )
 
 // Logged selects the requests to log. Log lines never contain tokens, tickets or cart contents, so they name the route
-// pattern instead of the path.
+// pattern instead of the path. Exports, erasures and ended payments are recorded with any value.
 type Logged int
 
 // Values of [Logged].
@@ -152,6 +152,7 @@ type exchange struct {
 	status   int // 0 until the header is written
 	bytes    int64
 	measured bool
+	record   *record       // nil until a handler notes an id, or the record is written
 	took     time.Duration // until the response was complete, or an event stream started
 }
 
@@ -190,15 +191,26 @@ func (x *exchange) WriteHeader(status int) {
 
 func (x *exchange) Write(b []byte) (int, error) {
 	x.begin(http.StatusOK)
-	if x.status >= http.StatusBadRequest && x.bytes == 0 {
-		if name := problemName(b); name != "" { // also counts problems from the owner of a forwarded request
-			x.observer.problems.WithLabelValues(name).Inc()
-		}
+	if x.bytes == 0 {
+		x.beginBody(b)
 	}
 	n, err := x.ResponseWriter.Write(b)
 	x.bytes += int64(n)
 	x.observer.written.Add(float64(n))
 	return n, err
+}
+
+// beginBody counts a problem, also one from the owner of a forwarded request. It records the request's action before the
+// client can receive the result.
+func (x *exchange) beginBody(start []byte) {
+	var problem string
+	if x.status >= http.StatusBadRequest {
+		problem = problemName(start)
+	}
+	if problem != "" {
+		x.observer.problems.WithLabelValues(problem).Inc()
+	}
+	x.recordAction(problem)
 }
 
 // begin records the response status on the first call, and does nothing afterward.
@@ -238,6 +250,9 @@ func (x *exchange) end() {
 	if !x.measured {
 		x.measure()
 	}
+	if x.bytes == 0 {
+		x.recordAction("")
+	}
 	if x.shouldLog() {
 		x.log()
 	}
@@ -274,6 +289,9 @@ func (x *exchange) log() {
 	}
 	if id, err := rules.ParseID(cartIDOf(x.request)); err == nil { // do not log arbitrary client input
 		line = append(line, slog.String("cart", id.String()))
+	}
+	if x.caller.hasKey() {
+		line = append(line, slog.String("key", x.caller.keyName))
 	}
 	if x.span != nil {
 		line = append(line, slog.String("trace_id", x.span.SpanContext().TraceID().String()))

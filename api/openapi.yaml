@@ -785,6 +785,41 @@ paths:
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/carts/{cart_id}/obstacles:
+    parameters:
+      - $ref: '#/components/parameters/CartID'
+    get:
+      operationId: GetCartObstacles
+      tags: [carts]
+      summary: Explain why a cart cannot be ordered
+      description: |
+        Returns what stands in the way of ordering the whole cart now. It changes neither the cart nor the ledger. The
+        shop's quote endpoint is asked with the purpose `display`, and the `holds` of that response are checked too.
+
+        Requires an API key with the `support` or `admin` scope.
+      security:
+        - APIKey: []
+      parameters:
+        - $ref: '#/components/parameters/CartContext'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The obstacles, if any.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Obstacles'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/carts/{cart_id}/checkout:
     parameters:
       - $ref: '#/components/parameters/CartID'
@@ -903,6 +938,11 @@ paths:
           description: Only return checkouts whose `payment` is in this state. Stuck payments are `pending`, with `state=expired`.
           schema: {$ref: '#/components/schemas/PaymentState'}
           example: completed
+        - name: payment_reference
+          in: query
+          description: Only return checkouts that have exactly this `reference`, in `payment` or in `other_payments`.
+          schema: {type: string, maxLength: 255}
+          example: pi_3Nq8Zk2eZvKYlo2C
         - name: order_id
           in: query
           description: Only return checkouts that were completed with this order ID.
@@ -3007,7 +3047,7 @@ components:
             - `price_changed`: the line's unit price `was` one amount and is `now` another.
             - `not_for_sale`: the line's product was withdrawn.
             - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
-            - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
+            - `hold_unavailable`: a limited product, code or other hold does not fit. A quote never reports it.
             - `sales_limit_exceeded`: a warning that fewer units are left unsold than the cart has. Opening a checkout never reports it.
             - `price_missing`: the line has no price.
             - `pricing_unavailable`: the shop did not respond.
@@ -3107,6 +3147,26 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Cart'}
         next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
+
+    Obstacles:
+      description: What stands in the way of ordering a cart. Nothing does if no message is an `error`.
+      type: object
+      required: [messages, pending_checkouts]
+      properties:
+        messages:
+          description: |
+            The messages that a quote and the opening of a checkout would return, and these errors:
+
+            - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
+            - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+            - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
+              payments may then be missing from the response.
+          type: array
+          items: {$ref: '#/components/schemas/Message'}
+        pending_checkouts:
+          description: The checkouts with a pending payment, of this cart and of the guest carts that were merged into it.
+          type: array
+          items: {$ref: '#/components/schemas/Checkout'}
 
     Explanation:
       description: A cart and the entries that make up its quantities.

@@ -94,6 +94,17 @@ func (p Prices) Fetch(ctx context.Context) {
 	}
 }
 
+// Preview returns the state that [Prices.Reprice] would make of state, without writing it.
+func (p Prices) Preview(state *crdt.State, check *rules.PriceCheck) (*crdt.State, error) {
+	const anyReplica = 1 // the event is never merged with another copy of the cart
+	by := rules.Editor{Replica: anyReplica, Limits: p.service.Limits(), Now: p.service.env.Clock.Moment()}
+	delta := by.Reprice(state, p.catalogs, check)
+	if delta == nil {
+		return state, nil
+	}
+	return state.Apply(delta)
+}
+
 // Reprice updates the lines that check, a result of [Prices.Check], lists as outdated or retitled; there must be at least
 // one. It returns the resulting durable state, and the number of lines that it wrote.
 func (p Prices) Reprice(ctx context.Context, id rules.ID, a Access, check *rules.PriceCheck) (_ *crdt.State, lines int, _ error) {

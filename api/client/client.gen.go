@@ -907,7 +907,7 @@ type Message struct {
 	// - `price_changed`: the line's unit price `was` one amount and is `now` another.
 	// - `not_for_sale`: the line's product was withdrawn.
 	// - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
-	// - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
+	// - `hold_unavailable`: a limited product, code or other hold does not fit. A quote never reports it.
 	// - `sales_limit_exceeded`: a warning that fewer units are left unsold than the cart has. Opening a checkout never reports it.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
@@ -963,6 +963,20 @@ type Money struct {
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
+}
+
+// Obstacles What stands in the way of ordering a cart. Nothing does if no message is an `error`.
+type Obstacles struct {
+	// Messages The messages that a quote and the opening of a checkout would return, and these errors:
+	//
+	// - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
+	// - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+	// - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
+	//   payments may then be missing from the response.
+	Messages []Message `json:"messages"`
+
+	// PendingCheckouts The checkouts with a pending payment, of this cart and of the guest carts that were merged into it.
+	PendingCheckouts []Checkout `json:"pending_checkouts"`
 }
 
 // Operation A change to one line, or to all lines for `clear`. Identify the line either by `line_item_id`, or by `sku` and
@@ -1475,6 +1489,9 @@ type ListCheckoutsParams struct {
 
 	// PaymentState Only return checkouts whose `payment` is in this state. Stuck payments are `pending`, with `state=expired`.
 	PaymentState *PaymentState `form:"payment_state,omitempty" json:"payment_state,omitempty"`
+
+	// PaymentReference Only return checkouts that have exactly this `reference`, in `payment` or in `other_payments`.
+	PaymentReference *string `form:"payment_reference,omitempty" json:"payment_reference,omitempty"`
 
 	// OrderID Only return checkouts that were completed with this order ID.
 	OrderID *string `form:"order_id,omitempty" json:"order_id,omitempty"`
@@ -3703,6 +3720,18 @@ func NewListCheckoutsRequest(server string, params *ListCheckoutsParams) (*http.
 		if params.PaymentState != nil {
 
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "payment_state", *params.PaymentState, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.PaymentReference != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "payment_reference", *params.PaymentReference, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			} else {
 				for _, qp := range strings.Split(queryFrag, "&") {

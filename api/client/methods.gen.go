@@ -54,6 +54,49 @@ func (c *ClientWithResponses) GetAvailabilityWithResponse(ctx context.Context, c
 	return response, nil
 }
 
+// GetCartObstaclesResponse is the response of [ClientWithResponses.GetCartObstaclesWithResponse].
+type GetCartObstaclesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *Obstacles
+}
+
+// Status returns HTTPResponse.Status.
+func (r GetCartObstaclesResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r GetCartObstaclesResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// GetCartObstaclesWithResponse Explain why a cart cannot be ordered
+//
+// Returns what stands in the way of ordering the whole cart now. It changes neither the cart nor the ledger. The
+// shop's quote endpoint is asked with the purpose `display`, and the `holds` of that response are checked too.
+//
+// Requires an API key with the `support` or `admin` scope.
+//
+// Corresponds with GET /v1/carts/{cart_id}/obstacles (the `GetCartObstacles` operationId).
+func (c *ClientWithResponses) GetCartObstaclesWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*GetCartObstaclesResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "GET", expand("/v1/carts/%s/obstacles", cartID), nil, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &GetCartObstaclesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Obstacles
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
 // QuoteCartResponse is the response of [ClientWithResponses.QuoteCartWithResponse].
 type QuoteCartResponse struct {
 	Body         []byte

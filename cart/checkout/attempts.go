@@ -82,6 +82,11 @@ func (c *Checkout) Attempt(number int) *Payment {
 	return c.earlierAttempt(number)
 }
 
+// hasReference reports whether any of c's payment attempts has the given reference.
+func (c *Checkout) hasReference(reference string) bool {
+	return c.Attempts.Reference == reference || slices.ContainsFunc(c.earlierAttempts, func(p Payment) bool { return p.Reference == reference })
+}
+
 // setPayments derives c.Payment and c.OtherPayments from the stored attempts, as of the given time.
 func (c *Checkout) setPayments(now time.Time) {
 	latest, paidBy := c.latestAttempt(now), c.paidBy()

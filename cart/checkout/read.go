@@ -160,6 +160,8 @@ type Query struct {
 	NewestFirst                    bool // reverses the order
 	// PaymentState selects by the state of [Checkout.Payment]. Like Email, it is applied by [Service.List].
 	PaymentState PaymentState
+	// PaymentReference selects by the reference of any payment attempt. It is applied by [Service.List] too.
+	PaymentReference string
 }
 
 // Position is a pagination cursor. Checkouts are listed by time, oldest first, and then by id.
@@ -213,11 +215,11 @@ var errQueryIgnored = &rules.Error{Reason: Unavailable, Detail: "the ledger does
 const defaultPage = 100
 
 // List returns one page of the checkouts that match q, and the position at which the next page starts, or nil after the
-// last page. It does not check access. The default page size is 100. With q.Email or q.PaymentState, any page can be short
-// or empty.
+// last page. It does not check access. The default page size is 100. With q.Email, q.PaymentState or q.PaymentReference,
+// any page can be short or empty.
 func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
 	defer s.counts.countOutcome(&err)
-	if q.Email != "" || q.PaymentState != "" {
+	if q.Email != "" || q.PaymentState != "" || q.PaymentReference != "" {
 		return s.listMatching(ctx, q)
 	}
 	return s.list(ctx, q)
@@ -243,6 +245,9 @@ const searchBatches, searchBatch = 10, 500
 func (q Query) matches(c *Checkout) bool {
 	sameEmail := c.Email != nil && privacy.SameEmail(*c.Email, q.Email)
 	if q.Email != "" && !sameEmail {
+		return false
+	}
+	if q.PaymentReference != "" && !c.hasReference(q.PaymentReference) {
 		return false
 	}
 	samePaymentState := c.Payment != nil && c.Payment.State == q.PaymentState

@@ -20,9 +20,10 @@ type Quote struct {
 	// addresses and the shipping option. It is empty if there is no total, and until all nodes are upgraded.
 	ID string
 
-	// Holds come from the catalog and the shop. Only [Opening.Price] sets them, and shoppers must not see them.
+	// Holds come from the catalog and the shop. Only [Opening.Price] and [Service.Preview] set them, and shoppers must not
+	// see them.
 	Holds []hold.Hold
-	// UnknownLimits has the SKUs that may lack a hold, because the catalog did not respond. Only [Opening.Price] sets it.
+	// UnknownLimits has the SKUs that may lack a hold, because the catalog did not respond. It is set like Holds.
 	UnknownLimits []string
 
 	// Selection has those of the selected lines that are in the cart. It is nil if the quote is for the whole cart.

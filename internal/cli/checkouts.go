@@ -36,7 +36,8 @@ func checkoutsListCommand(environ []string) *cobra.Command {
 		Short: "List checkouts, oldest first",
 		Long: "List the checkouts of all regions, oldest first. They are ordered by the time of their completion if a filter names\n" +
 			"that time, and otherwise by the time of their opening.\n\n" + timeFilterHelp,
-		Example: "  cartd checkouts list --order-id A-1042\n  cartd checkouts list --newest-first --limit 20\n" +
+		Example: "  cartd checkouts list --order-id A-1042\n  cartd checkouts list --payment-reference pi_3Nq8Zk2eZvKYlo2C\n" +
+			"  cartd checkouts list --newest-first --limit 20\n" +
 			"  cartd checkouts list --completed-from 2026-03-01 --completed-before 2026-04-01 --csv > march.csv",
 		Args: usageArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *apiClient, args []string) error {
@@ -58,6 +59,7 @@ func checkoutsListCommand(environ []string) *cobra.Command {
 	l.filter(f, "cart-id", "only checkouts of the cart with this `id`", parseCartID)
 	l.filter(f, "state", "only checkouts in this `state`: "+checkoutStates, parseCheckoutState)
 	l.filter(f, "payment-state", "only checkouts whose payment is in this `state`: "+paymentStates, parsePaymentState)
+	l.filter(f, "payment-reference", "only checkouts with this `reference` of the payment provider, in any attempt", parseNonEmpty)
 	l.filter(f, "completed-from", "only checkouts completed at or after this `time`", parseTimeFilter)
 	l.filter(f, "completed-before", "only checkouts completed before this `time`", parseTimeFilter)
 	f.BoolVar(&newestFirst, "newest-first", false, "list the newest checkouts first")

@@ -59,7 +59,7 @@ func apikeyCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "scope of the key: storefront, admin or support; may be repeated")
-	cmd.Flags().StringVar(&name, "name", "", "name of the key, without spaces")
+	cmd.Flags().StringVar(&name, "name", "", "name of the key, without spaces; the log shows it for exports, erasures and ended payments")
 	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
 }

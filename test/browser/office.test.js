@@ -40,6 +40,7 @@ inBrowser('staff find a guest by email, free her stuck payment and erase her', d
   await region(page, 'Carts').getByRole('link', { name: cart.slice(0, 8) }).click();
   await expectText(region(page, 'Lines'), /Enamel mug MUG · color: blue 2 €14\.00 €28\.00/);
   await expectText(region(page, 'Why these quantities'), /blue The quantity is 2/);
+  await expectText(region(page, 'Ordering'), /A payment is stuck, so no other can start\. It is for €70\.90/);
   await page.getByRole('row', { name: 'Stuck' }).waitFor();
   await checkAccessibility(page, 'office-cart');
   await page.getByRole('row', { name: 'Stuck' }).getByRole('link').click();
@@ -62,6 +63,8 @@ inBrowser('staff find a guest by email, free her stuck payment and erase her', d
   await expectText(region(page, 'Payments'), /pi_3QxK7a.*Failed/);
   const order = await startPayment(cart, 'pi_3QxM2c');
   await complete(order, 'A-1042');
+  await search(page, 'pi_3QxK7a');
+  await region(page, 'Checkouts').getByRole('link', { name: checkout.slice(0, 8) }).waitFor();
 
   await click(page, 'Sign out');
   await enterKey(page, keys.admin);
@@ -101,7 +104,7 @@ inBrowser('on a phone, each kind of id finds an order, and a shopper’s text st
   const order = region(page, 'Checkouts').getByRole('link', { name: '#1043' });
 
   await signIn(page, keys.admin);
-  for (const query of [cart, checkout, '#1043', customer]) {
+  for (const query of [cart, checkout, '#1043', 'pi_9', customer]) {
     await search(page, query);
     await order.waitFor();
     assert.equal(await page.getByRole('alert').count(), 0);
@@ -210,4 +213,38 @@ inBrowser('staff watch a limited product sell out, and find the payment that hol
   await page.route('**/v1/sales-limits?*', (route) => route.abort());
   await page.getByText('The table is out of date.').waitFor();
   await checkAccessibility(page, 'office-limits-phone');
+});
+
+inBrowser('a cart’s page says why the shopper cannot order, and leaves the cart alone', desktop, async (page) => {
+  const sku = 'LAMP';
+  const ordering = region(page, 'Ordering');
+  const [late, first] = [await fillCart({ email: 'late@example.com' }), await fillCart({ email: 'first@example.com' })];
+  for (const cart of [late, first]) await backEnd('POST', `/v1/carts/${cart}/line-items`, { sku });
+  const before = await backEnd('GET', `/v1/carts/${late}`);
+  const lookAgain = async () => {
+    await search(page, late);
+    await region(page, 'Carts').getByRole('link').click();
+  };
+
+  await signIn(page, keys.support, `#cart/${late}`);
+  await expectText(ordering, /Nothing stands in the way/);
+  const checkout = await startPayment(first, 'pi_lamp');
+  await lookAgain();
+  await expectText(ordering, /LAMP: Other shoppers are paying for what is left/);
+  await checkAccessibility(page, 'office-obstacles');
+  await click(page, 'Show the payments');
+  await expectText(page.getByRole('dialog'), /first@example\.com/);
+  await click(page, 'Close');
+
+  await complete(checkout, 'A-LAMP');
+  await page.setViewportSize(phone.viewport);
+  await lookAgain();
+  await expectText(ordering, /LAMP: The product is sold out\./);
+  await checkAccessibility(page, 'office-obstacles-phone');
+  assert.deepEqual(await backEnd('GET', `/v1/carts/${late}`), before);
+
+  await page.route('**/obstacles', (route) => route.abort());
+  await lookAgain();
+  await expectText(ordering.getByRole('alert'), /not responding/);
+  await expectText(region(page, 'Lines'), /Enamel mug/);
 });

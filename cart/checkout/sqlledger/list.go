@@ -10,7 +10,7 @@ import (
 )
 
 // List returns the checkouts that match q, in the order that q asks for. It may also return checkouts with another email
-// address or payment state.
+// address, payment state or reference.
 func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
 	contradictory := q.ByCompletion() && q.State != "" && q.State != checkout.Completed
 	if l.notCreated() || contradictory {
@@ -37,10 +37,18 @@ func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, er
 // maxCandidates is the number of ids from which a list walks the checkouts in order, instead of sorting them.
 const maxCandidates = 5000
 
-// candidates uses an index to find the checkouts that may have the email address or the payment state that q asks for. The
-// result is of no use unless it is complete.
+// selectByReference yields the checkouts whose latest or earlier attempts have a reference. It repeats the condition of the
+// partial indexes, so that a plan for any parameter can use them.
+const selectByReference = `SELECT checkout FROM cartd_ledger_payments WHERE reference = @reference AND reference <> ''
+	UNION ALL SELECT checkout FROM cartd_ledger_attempts WHERE reference = @reference AND reference <> '' LIMIT @limit`
+
+// candidates uses an index to find the checkouts that may have the reference, the email address or the payment state that q
+// asks for. The result is of no use unless it is complete.
 func (l *Ledger) candidates(ctx context.Context, q checkout.Query) (_ []checkout.ID, complete bool, _ error) {
 	switch {
+	case q.PaymentReference != "":
+		rows, err := l.run(ctx, Args{"reference": q.PaymentReference, "limit": int64(maxCandidates)}, selectByReference)
+		return asIDs[checkout.ID](rows), len(rows) < maxCandidates, err
 	case q.Email != "":
 		return l.emailCandidates(ctx, q.Email)
 	case q.PaymentState == checkout.PaymentPending:

@@ -422,6 +422,35 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/carts/{cart_id}/obstacles": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Explain why a cart cannot be ordered
+         * @description Returns what stands in the way of ordering the whole cart now. It changes neither the cart nor the ledger. The
+         *     shop's quote endpoint is asked with the purpose `display`, and the `holds` of that response are checked too.
+         *
+         *     Requires an API key with the `support` or `admin` scope.
+         */
+        get: operations["GetCartObstacles"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/carts/{cart_id}/checkout": {
         parameters: {
             query?: never;
@@ -1362,7 +1391,7 @@ export interface components {
              *     - `price_changed`: the line's unit price `was` one amount and is `now` another.
              *     - `not_for_sale`: the line's product was withdrawn.
              *     - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
-             *     - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
+             *     - `hold_unavailable`: a limited product, code or other hold does not fit. A quote never reports it.
              *     - `sales_limit_exceeded`: a warning that fewer units are left unsold than the cart has. Opening a checkout never reports it.
              *     - `price_missing`: the line has no price.
              *     - `pricing_unavailable`: the shop did not respond.
@@ -1460,6 +1489,20 @@ export interface components {
             carts: components["schemas"]["Cart"][];
             /** @description The `cursor` for the next page, or `null` on the last page. */
             next_cursor: string | null;
+        };
+        /** @description What stands in the way of ordering a cart. Nothing does if no message is an `error`. */
+        Obstacles: {
+            /**
+             * @description The messages that a quote and the opening of a checkout would return, and these errors:
+             *
+             *     - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
+             *     - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+             *     - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
+             *       payments may then be missing from the response.
+             */
+            messages: components["schemas"]["Message"][];
+            /** @description The checkouts with a pending payment, of this cart and of the guest carts that were merged into it. */
+            pending_checkouts: components["schemas"]["Checkout"][];
         };
         /** @description A cart and the entries that make up its quantities. */
         Explanation: {
@@ -4575,6 +4618,60 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    GetCartObstacles: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
+                 *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
+                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
+                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 * @example AXQ0xVoBq3LzGm8CAQ
+                 */
+                "Cart-Context"?: components["parameters"]["CartContext"];
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The obstacles, if any. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Obstacles"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     OpenCheckout: {
         parameters: {
             query?: never;
@@ -4693,6 +4790,11 @@ export interface operations {
                  * @example completed
                  */
                 payment_state?: components["schemas"]["PaymentState"];
+                /**
+                 * @description Only return checkouts that have exactly this `reference`, in `payment` or in `other_payments`.
+                 * @example pi_3Nq8Zk2eZvKYlo2C
+                 */
+                payment_reference?: string;
                 /**
                  * @description Only return checkouts that were completed with this order ID.
                  * @example A-1042

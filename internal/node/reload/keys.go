@@ -41,10 +41,10 @@ func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Wat
 		case err != nil:
 			err = partialLoadError{err}
 		}
-		if fresh.Equal(keys.Load()) {
+		old := keys.Swap(fresh) // even if only the names differ, because they are recorded with each key's actions
+		if fresh.Equal(old) {
 			return nil, err
 		}
-		keys.Store(fresh)
 		return fresh.Names(), err
 	}}
 }

@@ -113,6 +113,7 @@ func TestAPIKeysWatch(t *testing.T) {
 		{first + filetest.WaysToSave(line)["PowerShell"], "[first second]", "UTF-16"},
 		{gone, "[]", "open"},
 		{line, "[second]", ""},
+		{api.KeyLine(second, api.Admin, "renamed"), "[renamed]", ""},
 		{"", "[]", ""},
 	} {
 		if step.content != gone {

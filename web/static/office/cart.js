@@ -1,10 +1,11 @@
 // @ts-check
-// One cart, with the explanation of its quantities and its checkouts.
+// One cart, with its obstacles, the explanation of its quantities and its checkouts.
 import { html } from '../vendor/html.js';
 import { Sums } from '../cart/quote.js';
 import { list, request } from './api.js';
 import { lineRow, Metadata, product, Shopper } from './contents.js';
 import { useLoad } from './loading.js';
+import { Obstacles } from './obstacles.js';
 import { Facts, Heading, link, Section, status, text, time } from './parts.js';
 import { checkoutRow, Table } from './tables.js';
 
@@ -33,6 +34,7 @@ function Details(/** @type {components['schemas']['Explanation']} */ { cart, lin
   return html`
     <div class="record">
       <div>
+        <${Section} title="Ordering"><${Obstacles} cart=${cart} /><//>
         <${Section} title="Lines">
           ${cart.line_items.length === 0
             ? html`<p class="hint">The cart is empty.</p>`

@@ -72,7 +72,7 @@ function holdOn(/** @type {string} */ sku, /** @type {Checkout} */ { holds = [],
   return holds.find(({ key, line_item_id = '' }) => (key ? key === `sku:${sku}` : lineIDs.includes(line_item_id)));
 }
 
-function PendingPayments(/** @type {{ sku: string, onClose: () => void }} */ { sku, onClose }) {
+export function PendingPayments(/** @type {{ sku: string, onClose: () => void }} */ { sku, onClose }) {
   const { value, notice } = useRefreshed((signal) => list('checkouts', { payment_state: 'pending' }, { signal }));
   const rows = value?.items.filter((checkout) => holdOn(sku, checkout)).map((checkout) => ({
     Checkout: link('checkout', checkout.id),

@@ -19,7 +19,7 @@ export function SearchBox(/** @type {{ query: string }} */ { query }) {
   };
   return html`
     <form class="search" role="search" onSubmit=${submit}>
-      <label for="query">Email, or the id of a customer, cart, checkout or order</label>
+      <label for="query">Email, payment reference, or the id of a customer, cart, checkout or order</label>
       <input class="field" id="query" name="query" type="search" defaultValue=${query} maxlength="1024" required
         autocomplete="off" autocapitalize="none" spellcheck=${false} />
       <button class="solid">Search</button>
@@ -47,12 +47,12 @@ async function combine(lookups) {
   return { items, failures };
 }
 
-/** Tries every meaning that the query can have, because the ids of customers and orders can be any text. */
+/** Tries every meaning that the query can have, because references and the ids of customers and orders can be any text. */
 async function find(/** @type {string} */ query, /** @type {AbortSignal} */ signal) {
   const cartsWith = async (/** @type {Query} */ filter) => (await list('carts', filter, { signal })).items;
   const checkoutsWith = async (/** @type {Query} */ filter) => (await list('checkouts', filter, { signal })).items;
   const cartLookups = [cartsWith({ customer_id: query })];
-  const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ order_id: query })];
+  const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ order_id: query }), checkoutsWith({ payment_reference: query })];
   if (query.includes('@')) {
     cartLookups.push(cartsWith({ email: query }));
     checkoutLookups.push(checkoutsWith({ email: query }));
@@ -76,7 +76,7 @@ export function SearchResults(/** @type {{ query: string }} */ { query }) {
 
 function Matches(/** @type {{ carts: Cart[], checkouts: Checkout[], failures: string[] }} */ { carts, checkouts, failures }) {
   if (carts.length + checkouts.length + failures.length === 0) {
-    return html`<p class="nothing">Nothing found. A search needs the whole email or id.</p>`;
+    return html`<p class="nothing">Nothing found. A search needs the whole email, reference or id.</p>`;
   }
   const people = peopleIn([...carts, ...checkouts]);
   return html`

@@ -1,0 +1,49 @@
+package checkout
+
+import (
+	"context"
+
+	"cartd/cart/quote"
+	"cartd/cart/rules"
+	"cartd/internal/hold"
+)
+
+// PendingPayments returns the checkouts whose pending payments keep a new one for the cart id from starting. They belong to
+// the cart, which was read as state, or to a guest cart that was merged into it. It does not check access.
+func (s *Service) PendingPayments(ctx context.Context, id rules.ID, state *rules.State) (pending []*Checkout, err error) {
+	if err := s.checkGate(); err != nil {
+		return nil, err
+	}
+	now := s.now()
+	var carts []rules.ID
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		carts, err = s.ledger.BeingPaid(ctx, s.sources(id, state, now), now)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, cart := range carts {
+		some, err := s.listAll(ctx, Query{Cart: cart, PaymentState: PaymentPending})
+		if err != nil {
+			return nil, err
+		}
+		pending = append(pending, some...)
+	}
+	return pending, nil
+}
+
+// Shortages returns the messages with which [Service.Open] would reject the cart id because holds do not fit. q is the result
+// of [quote.Service.Preview] for state. Shortages takes nothing, and does not check access.
+func (s *Service) Shortages(ctx context.Context, id rules.ID, state *rules.State, q *quote.Quote) ([]quote.Message, error) {
+	d := &draft{state: state}
+	d.Holds = hold.Merge(q.Holds)
+	err := s.checkHolds(ctx, d, s.sources(id, state, s.now()))
+	if messages := shortageMessages(err); messages != nil {
+		return messages, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, s.checkUnknownLimits(ctx, q.UnknownLimits, d.Holds)
+}

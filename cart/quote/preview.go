@@ -1,0 +1,72 @@
+package quote
+
+import (
+	"context"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+)
+
+// sampler is an optional interface of a [Shop].
+type sampler interface {
+	// Sample is like Quote for display, but the response keeps its holds.
+	Sample(ctx context.Context, v *rules.View) (Response, error)
+}
+
+// Preview returns the quote that [Service.Quote] would return for the cart id, which was read as state. It leaves outdated
+// prices in the cart, and asks the shop only for display, so it has no side effects.
+//
+// The quote has no ID. Instead of warnings about sales limits it has Holds and UnknownLimits, so shoppers must not see it.
+func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State) (Quote, error) {
+	ctx, span := s.begin(ctx, Display)
+	defer span.End()
+	r := request{service: s, id: id, prices: s.pricer.Prices()}
+	view := r.view(state)
+	if err := s.gate(); err != nil {
+		return s.withoutShop(span, &view, nil), nil //nolint:nilerr // a closed gate counts as a shop that does not respond
+	}
+	check := r.check(cart.ForCheckout(ctx), state, nil) // like an opening, this does not trust cached stock levels
+	answered := !check.Unanswered
+	var messages []Message
+	if len(check.Outdated) > 0 {
+		repriced, err := r.prices.Preview(state, &check)
+		if err != nil {
+			return Quote{}, err
+		}
+		messages = priceChanges(check.Outdated, repriced)
+		view = r.view(repriced)
+		check = r.prices.Check(repriced, false)
+	}
+	messages = append(messages, messagesOf(&check)...)
+	var response Response
+	if answered && s.Asks(state) {
+		response, answered = s.askForHolds(ctx, &view)
+	}
+	var q Quote
+	if answered {
+		q = assemble(&view, messages, &response)
+	} else {
+		q = s.withoutShop(span, &view, messages)
+	}
+	q.Holds = append(catalogHolds(&view, check.SalesLimits), response.Holds...)
+	q.UnknownLimits = check.UnknownLimits
+	return q, nil
+}
+
+// askForHolds returns the shop's response for display, with its holds, and false if there is none. It bypasses the cache,
+// which keeps no holds.
+func (s *Service) askForHolds(ctx context.Context, v *rules.View) (Response, bool) {
+	ctx, cancel := s.shopContext(ctx)
+	defer cancel()
+	if shop, ok := s.shop.(sampler); ok {
+		if response, err := shop.Sample(ctx, v); err == nil {
+			return response, true
+		}
+		// Only the holds may have been invalid, which is allowed in a response for display.
+	}
+	response, err := s.shop.Quote(ctx, Display, v)
+	if err != nil {
+		return Response{}, false
+	}
+	return response, true
+}
