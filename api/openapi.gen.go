@@ -508,6 +508,16 @@ type CustomerExport struct {
 
 	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
+
+	// UncertainCartIDs Like `uncertain_checkout_ids`, for carts.
+	UncertainCartIDs []string `json:"uncertain_cart_ids,omitempty"`
+
+	// UncertainCheckoutIDs Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+	UncertainCheckoutIDs []string `json:"uncertain_checkout_ids,omitempty"`
+
+	// UndeliveredCheckoutIDs The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+	// email and addresses. Absent if there are none.
+	UndeliveredCheckoutIDs []string `json:"undelivered_checkout_ids,omitempty"`
 }
 
 // CustomerMerge The customer whose carts to merge.
@@ -581,8 +591,9 @@ type FieldError struct {
 
 // GuestExport All data that is stored about a guest.
 type GuestExport struct {
-	// Carts The guest carts with the address, and those of the checkouts and events that now have none. A merged cart is
-	// included only if the guest bought from it before the login.
+	// Carts The guest carts with the address, and those that have had no email and no other use since the guest's last
+	// checkout. A merged cart is included only if the guest bought from it before the login. Contents that may be
+	// another person's are left out.
 	Carts     []Cart     `json:"carts"`
 	Checkouts []Checkout `json:"checkouts"`
 	Email     string     `json:"email"`
@@ -592,6 +603,16 @@ type GuestExport struct {
 
 	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
+
+	// UncertainCartIDs Like `uncertain_checkout_ids`, for carts.
+	UncertainCartIDs []string `json:"uncertain_cart_ids,omitempty"`
+
+	// UncertainCheckoutIDs Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+	UncertainCheckoutIDs []string `json:"uncertain_checkout_ids,omitempty"`
+
+	// UndeliveredCheckoutIDs The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+	// email and addresses. Absent if there are none.
+	UndeliveredCheckoutIDs []string `json:"undelivered_checkout_ids,omitempty"`
 }
 
 // Hold A hold of a checkout. See `HoldInput`.

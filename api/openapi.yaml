@@ -1550,7 +1550,7 @@ paths:
       summary: Export a guest's data
       description: |
         Returns the carts, checkouts and queued events that have an email address and belong to no customer. Addresses
-        are not verified, so check the result before you hand it over or erase it.
+        are not verified, so check the result before you hand it over or erase it. It is also the preview of an erasure.
 
         Requires an API key with the `admin` scope.
       security:
@@ -1559,7 +1559,7 @@ paths:
         - name: email
           in: query
           required: true
-          description: The guest's email address, in any letter case.
+          description: The guest's email address, in any letter case, with its domain in Unicode or Punycode.
           schema: {type: string, minLength: 1, maxLength: 1024}
           example: ada@example.com
         - $ref: '#/components/parameters/RequestID'
@@ -1587,8 +1587,8 @@ paths:
       description: |
         Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
         metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-        order is kept, and loses the same fields. A cart that now has another email only loses those that are unchanged since
-        the guest's last checkout.
+        checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
+        uncertain is left unchanged.
 
         If the response is not 204, retry the request to finish the erasure.
 
@@ -1599,7 +1599,7 @@ paths:
         - name: email
           in: query
           required: true
-          description: The guest's email address, in any letter case.
+          description: The guest's email address, in any letter case, with its domain in Unicode or Punycode.
           schema: {type: string, minLength: 1, maxLength: 1024}
           example: ada@example.com
         - $ref: '#/components/parameters/EraseOptions'
@@ -1608,6 +1608,7 @@ paths:
         '204':
           description: The guest was erased.
           headers:
+            Cart-Uncertain: {$ref: '#/components/headers/CartUncertain'}
             Cart-Erasure: {$ref: '#/components/headers/CartErasure'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1629,7 +1630,7 @@ paths:
       summary: Export a customer's data
       description: |
         Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-        customer returns 200 with empty lists.
+        customer returns 200 with empty lists. The result is also the preview of an erasure.
 
         Requires an API key with the `admin` scope.
       security:
@@ -1660,7 +1661,8 @@ paths:
       description: |
         Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
         disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-        metadata are removed from the checkouts of these carts; the record of what was sold remains.
+        metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+        after it had been merged into another, the data whose owner is uncertain is left unchanged.
 
         Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
         again gets new, empty carts.
@@ -1678,6 +1680,7 @@ paths:
         '204':
           description: The customer was erased.
           headers:
+            Cart-Uncertain: {$ref: '#/components/headers/CartUncertain'}
             Cart-Erasure: {$ref: '#/components/headers/CartErasure'}
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1704,7 +1707,8 @@ paths:
         may be merged.
 
         Checkouts keep their `customer_id`, but exporting or erasing this customer now also covers `from_customer_id`. If
-        that ID is merged into several customers, each covers the checkouts that led up to its merge.
+        that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
+        after its last merge are uncertain.
 
         A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
         cart, or to merge another cart into it.
@@ -2168,6 +2172,11 @@ components:
         What a `DELETE` with an API key did to personal data: `erased`, `nothing-found`, or `queued` if the cart's
         checkouts are erased in the background.
       schema: {type: string, enum: [erased, nothing-found, queued]}
+    CartUncertain:
+      description: |
+        The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated
+        by commas. It is absent if there are none. After 100 IDs it ends with `...`; the export before the erasure lists all.
+      schema: {type: string}
     CartContext:
       description: |
         An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
@@ -3230,6 +3239,23 @@ components:
           description: The checkouts of the customer's carts and of the guest carts that were merged into them.
           type: array
           items: {$ref: '#/components/schemas/Checkout'}
+        uncertain_checkout_ids:
+          description: Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+          type: array
+          items: {type: string}
+          x-go-name: UncertainCheckoutIDs
+        uncertain_cart_ids:
+          description: Like `uncertain_checkout_ids`, for carts.
+          type: array
+          items: {type: string}
+          x-go-name: UncertainCartIDs
+        undelivered_checkout_ids:
+          description: |
+            The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+            email and addresses. Absent if there are none.
+          type: array
+          items: {type: string}
+          x-go-name: UndeliveredCheckoutIDs
 
     GuestExport:
       description: All data that is stored about a guest.
@@ -3239,8 +3265,9 @@ components:
         email: {type: string}
         carts:
           description: |
-            The guest carts with the address, and those of the checkouts and events that now have none. A merged cart is
-            included only if the guest bought from it before the login.
+            The guest carts with the address, and those that have had no email and no other use since the guest's last
+            checkout. A merged cart is included only if the guest bought from it before the login. Contents that may be
+            another person's are left out.
           type: array
           items: {$ref: '#/components/schemas/Cart'}
         removed_line_items:
@@ -3254,6 +3281,23 @@ components:
           description: The undelivered `cart.abandoned` events. Other events store no data beyond their checkout.
           type: array
           items: {$ref: '#/components/schemas/QueuedEvent'}
+        uncertain_checkout_ids:
+          description: Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+          type: array
+          items: {type: string}
+          x-go-name: UncertainCheckoutIDs
+        uncertain_cart_ids:
+          description: Like `uncertain_checkout_ids`, for carts.
+          type: array
+          items: {type: string}
+          x-go-name: UncertainCartIDs
+        undelivered_checkout_ids:
+          description: |
+            The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+            email and addresses. Absent if there are none.
+          type: array
+          items: {type: string}
+          x-go-name: UndeliveredCheckoutIDs
 
     QueuedEvent:
       description: A webhook event that has not been delivered.

@@ -521,6 +521,16 @@ type CustomerExport struct {
 
 	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
+
+	// UncertainCartIDs Like `uncertain_checkout_ids`, for carts.
+	UncertainCartIDs []string `json:"uncertain_cart_ids,omitempty"`
+
+	// UncertainCheckoutIDs Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+	UncertainCheckoutIDs []string `json:"uncertain_checkout_ids,omitempty"`
+
+	// UndeliveredCheckoutIDs The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+	// email and addresses. Absent if there are none.
+	UndeliveredCheckoutIDs []string `json:"undelivered_checkout_ids,omitempty"`
 }
 
 // CustomerMerge The customer whose carts to merge.
@@ -594,8 +604,9 @@ type FieldError struct {
 
 // GuestExport All data that is stored about a guest.
 type GuestExport struct {
-	// Carts The guest carts with the address, and those of the checkouts and events that now have none. A merged cart is
-	// included only if the guest bought from it before the login.
+	// Carts The guest carts with the address, and those that have had no email and no other use since the guest's last
+	// checkout. A merged cart is included only if the guest bought from it before the login. Contents that may be
+	// another person's are left out.
 	Carts     []Cart     `json:"carts"`
 	Checkouts []Checkout `json:"checkouts"`
 	Email     string     `json:"email"`
@@ -605,6 +616,16 @@ type GuestExport struct {
 
 	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
+
+	// UncertainCartIDs Like `uncertain_checkout_ids`, for carts.
+	UncertainCartIDs []string `json:"uncertain_cart_ids,omitempty"`
+
+	// UncertainCheckoutIDs Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
+	UncertainCheckoutIDs []string `json:"uncertain_checkout_ids,omitempty"`
+
+	// UndeliveredCheckoutIDs The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+	// email and addresses. Absent if there are none.
+	UndeliveredCheckoutIDs []string `json:"undelivered_checkout_ids,omitempty"`
 }
 
 // Hold A hold of a checkout. See `HoldInput`.
@@ -2016,7 +2037,8 @@ type ClientInterface interface {
 	//
 	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-	// metadata are removed from the checkouts of these carts; the record of what was sold remains.
+	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
 	//
 	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 	// again gets new, empty carts.
@@ -2031,7 +2053,7 @@ type ClientInterface interface {
 	// ExportCustomer Export a customer's data
 	//
 	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-	// customer returns 200 with empty lists.
+	// customer returns 200 with empty lists. The result is also the preview of an erasure.
 	//
 	// Requires an API key with the `admin` scope.
 	//
@@ -2762,7 +2784,8 @@ func (c *Client) CompleteCheckout(ctx context.Context, checkoutID CheckoutID, bo
 //
 // Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-// metadata are removed from the checkouts of these carts; the record of what was sold remains.
+// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+// after it had been merged into another, the data whose owner is uncertain is left unchanged.
 //
 // Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 // again gets new, empty carts.
@@ -2787,7 +2810,7 @@ func (c *Client) EraseCustomer(ctx context.Context, customerID CustomerID, reqEd
 // ExportCustomer Export a customer's data
 //
 // Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-// customer returns 200 with empty lists.
+// customer returns 200 with empty lists. The result is also the preview of an erasure.
 //
 // Requires an API key with the `admin` scope.
 //
@@ -4615,7 +4638,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-	// metadata are removed from the checkouts of these carts; the record of what was sold remains.
+	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
 	//
 	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 	// again gets new, empty carts.
@@ -4632,7 +4656,7 @@ type ClientWithResponsesInterface interface {
 	// ExportCustomerWithResponse Export a customer's data
 	//
 	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-	// customer returns 200 with empty lists.
+	// customer returns 200 with empty lists. The result is also the preview of an erasure.
 	//
 	// Requires an API key with the `admin` scope.
 	//
@@ -5881,7 +5905,8 @@ func (c *ClientWithResponses) CompleteCheckoutWithResponse(ctx context.Context, 
 //
 // Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-// metadata are removed from the checkouts of these carts; the record of what was sold remains.
+// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+// after it had been merged into another, the data whose owner is uncertain is left unchanged.
 //
 // Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 // again gets new, empty carts.
@@ -5904,7 +5929,7 @@ func (c *ClientWithResponses) EraseCustomerWithResponse(ctx context.Context, cus
 // ExportCustomerWithResponse Export a customer's data
 //
 // Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-// customer returns 200 with empty lists.
+// customer returns 200 with empty lists. The result is also the preview of an erasure.
 //
 // Requires an API key with the `admin` scope.
 //

@@ -411,7 +411,8 @@ func (r MergeCustomerResponse) StatusCode() int { return r.HTTPResponse.StatusCo
 // may be merged.
 //
 // Checkouts keep their `customer_id`, but exporting or erasing this customer now also covers `from_customer_id`. If
-// that ID is merged into several customers, each covers the checkouts that led up to its merge.
+// that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
+// after its last merge are uncertain.
 //
 // A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
 // cart, or to merge another cart into it.
@@ -459,8 +460,8 @@ func (r EraseGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode 
 //
 // Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
 // metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-// order is kept, and loses the same fields. A cart that now has another email only loses those that are unchanged since
-// the guest's last checkout.
+// checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
+// uncertain is left unchanged.
 //
 // If the response is not 204, retry the request to finish the erasure.
 //
@@ -496,7 +497,7 @@ func (r ExportGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode
 // ExportGuestWithResponse Export a guest's data
 //
 // Returns the carts, checkouts and queued events that have an email address and belong to no customer. Addresses
-// are not verified, so check the result before you hand it over or erase it.
+// are not verified, so check the result before you hand it over or erase it. It is also the preview of an erasure.
 //
 // Requires an API key with the `admin` scope.
 //

@@ -901,7 +901,7 @@ export interface paths {
         /**
          * Export a guest's data
          * @description Returns the carts, checkouts and queued events that have an email address and belong to no customer. Addresses
-         *     are not verified, so check the result before you hand it over or erase it.
+         *     are not verified, so check the result before you hand it over or erase it. It is also the preview of an erasure.
          *
          *     Requires an API key with the `admin` scope.
          */
@@ -912,8 +912,8 @@ export interface paths {
          * Erase a guest
          * @description Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
          *     metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-         *     order is kept, and loses the same fields. A cart that now has another email only loses those that are unchanged since
-         *     the guest's last checkout.
+         *     checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
+         *     uncertain is left unchanged.
          *
          *     If the response is not 204, retry the request to finish the erasure.
          *
@@ -942,7 +942,7 @@ export interface paths {
         /**
          * Export a customer's data
          * @description Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
-         *     customer returns 200 with empty lists.
+         *     customer returns 200 with empty lists. The result is also the preview of an erasure.
          *
          *     Requires an API key with the `admin` scope.
          */
@@ -953,7 +953,8 @@ export interface paths {
          * Erase a customer
          * @description Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
          *     disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
-         *     metadata are removed from the checkouts of these carts; the record of what was sold remains.
+         *     metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
+         *     after it had been merged into another, the data whose owner is uncertain is left unchanged.
          *
          *     Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
          *     again gets new, empty carts.
@@ -991,7 +992,8 @@ export interface paths {
          *     may be merged.
          *
          *     Checkouts keep their `customer_id`, but exporting or erasing this customer now also covers `from_customer_id`. If
-         *     that ID is merged into several customers, each covers the checkouts that led up to its merge.
+         *     that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
+         *     after its last merge are uncertain.
          *
          *     A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
          *     cart, or to merge another cart into it.
@@ -1558,13 +1560,23 @@ export interface components {
             removed_line_items: components["schemas"]["RemovedLineItem"][];
             /** @description The checkouts of the customer's carts and of the guest carts that were merged into them. */
             checkouts: components["schemas"]["Checkout"][];
+            /** @description Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none. */
+            uncertain_checkout_ids?: string[];
+            /** @description Like `uncertain_checkout_ids`, for carts. */
+            uncertain_cart_ids?: string[];
+            /**
+             * @description The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+             *     email and addresses. Absent if there are none.
+             */
+            undelivered_checkout_ids?: string[];
         };
         /** @description All data that is stored about a guest. */
         GuestExport: {
             email: string;
             /**
-             * @description The guest carts with the address, and those of the checkouts and events that now have none. A merged cart is
-             *     included only if the guest bought from it before the login.
+             * @description The guest carts with the address, and those that have had no email and no other use since the guest's last
+             *     checkout. A merged cart is included only if the guest bought from it before the login. Contents that may be
+             *     another person's are left out.
              */
             carts: components["schemas"]["Cart"][];
             /** @description The data that these carts retain about removed or sold lines. */
@@ -1572,6 +1584,15 @@ export interface components {
             checkouts: components["schemas"]["Checkout"][];
             /** @description The undelivered `cart.abandoned` events. Other events store no data beyond their checkout. */
             events: components["schemas"]["QueuedEvent"][];
+            /** @description Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none. */
+            uncertain_checkout_ids?: string[];
+            /** @description Like `uncertain_checkout_ids`, for carts. */
+            uncertain_cart_ids?: string[];
+            /**
+             * @description The checkouts whose `checkout.completed` webhook has not been delivered. After an erasure, it arrives without the
+             *     email and addresses. Absent if there are none.
+             */
+            undelivered_checkout_ids?: string[];
         };
         /** @description A webhook event that has not been delivered. */
         QueuedEvent: {
@@ -3014,6 +3035,11 @@ export interface components {
          *     checkouts are erased in the background.
          */
         CartErasure: "erased" | "nothing-found" | "queued";
+        /**
+         * @description The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated
+         *     by commas. It is absent if there are none. After 100 IDs it ends with `...`; the export before the erasure lists all.
+         */
+        CartUncertain: string;
         /**
          * @description An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
          *     request for this cart.
@@ -5567,7 +5593,7 @@ export interface operations {
         parameters: {
             query: {
                 /**
-                 * @description The guest's email address, in any letter case.
+                 * @description The guest's email address, in any letter case, with its domain in Unicode or Punycode.
                  * @example ada@example.com
                  */
                 email: string;
@@ -5610,7 +5636,7 @@ export interface operations {
         parameters: {
             query: {
                 /**
-                 * @description The guest's email address, in any letter case.
+                 * @description The guest's email address, in any letter case, with its domain in Unicode or Punycode.
                  * @example ada@example.com
                  */
                 email: string;
@@ -5637,6 +5663,7 @@ export interface operations {
             /** @description The guest was erased. */
             204: {
                 headers: {
+                    "Cart-Uncertain": components["headers"]["CartUncertain"];
                     "Cart-Erasure": components["headers"]["CartErasure"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
@@ -5750,6 +5777,7 @@ export interface operations {
             /** @description The customer was erased. */
             204: {
                 headers: {
+                    "Cart-Uncertain": components["headers"]["CartUncertain"];
                     "Cart-Erasure": components["headers"]["CartErasure"];
                     "Cart-Durability": components["headers"]["CartDurability"];
                     RateLimit: components["headers"]["RateLimit"];
