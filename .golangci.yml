@@ -190,6 +190,7 @@ linters:
             - cartd/internal/logpos$
             - cartd/migrations$
             - github.com/cespare/xxhash/v2
+            - github.com/jackc/pgservicefile$
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
             - go.opentelemetry.io/otel/trace$

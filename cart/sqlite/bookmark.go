@@ -26,12 +26,8 @@ func (s *Store) Bookmark(ctx context.Context, name string) (store.Bookmark, erro
 	if err == nil {
 		err = s.readers.QueryRowContext(ctx, "SELECT value FROM bookmarks WHERE name = ?", name).Scan(&b.Value)
 	}
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-	case err != nil:
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return b, fmt.Errorf("sqlite: read the bookmark %q: %w", name, err)
-	case b.Value == nil: // stored, but empty
-		b.Value = []byte{}
 	}
 	return b, nil
 }

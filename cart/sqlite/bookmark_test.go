@@ -47,3 +47,26 @@ func TestBookmarks(t *testing.T) {
 	swap(read("a", "second"), nil, true)
 	read("a", "")
 }
+
+// TestEmptyBookmark checks that an empty value differs from none, which depends on how the driver reads an empty BLOB.
+func TestEmptyBookmark(t *testing.T) {
+	s, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	none := store.Bookmark{Name: "a"}
+	if _, swapped, err := s.SwapBookmark(t.Context(), none, []byte{}); err != nil || !swapped {
+		t.Fatalf("storing an empty value: %v, %v", swapped, err)
+	}
+	empty, err := s.Bookmark(t.Context(), "a")
+	if err != nil || empty.Value == nil || len(empty.Value) > 0 {
+		t.Fatalf("Bookmark = %#v, %v; want an empty value", empty, err)
+	}
+	if _, swapped, err := s.SwapBookmark(t.Context(), none, []byte("stale")); err != nil || swapped {
+		t.Errorf("swapping as if there were no value: %v, %v", swapped, err)
+	}
+	if _, swapped, err := s.SwapBookmark(t.Context(), empty, []byte("next")); err != nil || !swapped {
+		t.Errorf("swapping the empty value: %v, %v", swapped, err)
+	}
+}
