@@ -88,8 +88,8 @@ reference  pi_1
 
 func TestCheckoutsFlags(t *testing.T) {
 	output, query := checkouts(t, 0, "list --order-id A&1 --customer-id zoë --state canceled --completed-from 2026-03-01 "+
-		"--completed-before 2026-04-01T02:00:00+02:00 --newest-first --limit 1 --json")
-	const want = "completed_before=2026-04-01T00%3A00%3A00Z&completed_from=2026-03-01T00%3A00%3A00Z&customer_id=zo%C3%AB&limit=100&order=newest&order_id=A%261&state=cancelled"
+		"--completed-before 2026-04-01T02:00:00+02:00 --payment-reference pi_1+2 --newest-first --limit 1 --json")
+	const want = "completed_before=2026-04-01T00%3A00%3A00Z&completed_from=2026-03-01T00%3A00%3A00Z&customer_id=zo%C3%AB&limit=100&order=newest&order_id=A%261&payment_reference=pi_1%2B2&state=cancelled"
 	if query != want || strings.Count(output, "\n") != 1 || !strings.HasPrefix(output, `{"id":`) {
 		t.Errorf("query %s, want %s; output %s", query, want, output)
 	}
