@@ -336,6 +336,9 @@ bench-ledger: ## compare the ledger's CPU time per sale with 0.4.0, and on 12 no
 bench-email: ## find a guest by email among 1,000,000 carts and as many checkouts (Linux, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkEmailSearch$$' -benchtime 100x ./test/bench
 
+bench-reference: ## find a checkout by a payment's reference among 1,000,000 that 0.4.0 wrote (Linux, PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkReferenceSearch$$' -benchtime 100x ./test/bench
+
 bench-fill: ## fill a new region from one with CARTS (1000000) stored carts, while shoppers use both (Linux, PostgreSQL)
 	@$(RELEASE) -run '^TestFill$$' -v -timeout 3h ./test/bench -bench.rounds 1 -bench.carts $(CARTS)
 

@@ -36,28 +36,36 @@ const (
 func BenchmarkEmailSearch(b *testing.B) {
 	b.Run("SQLite", func(b *testing.B) {
 		dir := b.TempDir()
-		dialect := strings.NewReplacer("{labels}", "labelled, email_checksum", "{id}", "unhex(printf('%08x%024x', n * 4000, n))",
-			"{number}", "random()", "{bytes}", "randomblob(8)", "{blob}", "BLOB")
 		searchByEmail(b, []string{"--data-dir", dir}, func() {
-			for file, statements := range map[string]string{"cartd.db": copyCarts, "ledger.db": copyCheckouts} {
-				db, err := sql.Open("sqlite", filepath.Join(dir, file))
-				harness.NoError(b, err)
-				_, err = db.Exec("PRAGMA journal_mode = off; PRAGMA cache_size = -200000;" + dialect.Replace(statements))
-				harness.NoError(b, err)
-				harness.NoError(b, db.Close())
-			}
+			copyInSQLite(b, dir, "cartd.db", copyCarts)
+			copyInSQLite(b, dir, "ledger.db", copyCheckouts)
 		})
 	})
 	b.Run("PostgreSQL", func(b *testing.B) {
 		url := pgtest.Start(b, "shared_buffers=256MB").URL
-		dialect := strings.NewReplacer("{labels}", "labelled_hour, hourly, filed_at, email_hour",
-			"{id}", "int8send(n * 9000000000000) || int8send(n)",
-			"{number}", "hashint8extended(n, 0)", "{bytes}", "int8send(hashint8extended(n, 0))", "{blob}", "BYTEA")
-		searchByEmail(b, []string{"--database-url", url}, func() {
-			_, err := harness.ConnectTo(b, url).Exec(b.Context(), dialect.Replace(copyCarts+";"+copyCheckouts+"; ANALYZE"))
-			harness.NoError(b, err)
-		})
+		searchByEmail(b, []string{"--database-url", url}, func() { copyInPostgres(b, url, copyCarts+";"+copyCheckouts) })
 	})
+}
+
+// copyInSQLite fills in the placeholders of statements, and runs them on a file of a stopped node.
+func copyInSQLite(b *testing.B, dir, file, statements string) {
+	dialect := strings.NewReplacer("{labels}", "labelled, email_checksum", "{id}", "unhex(printf('%08x%024x', n * 4000, n))",
+		"{number}", "random()", "{bytes}", "randomblob(8)", "{blob}", "BLOB", "{text}", "hex(randomblob(12))")
+	db, err := sql.Open("sqlite", filepath.Join(dir, file))
+	harness.NoError(b, err)
+	_, err = db.Exec("PRAGMA journal_mode = off; PRAGMA cache_size = -200000;" + dialect.Replace(statements))
+	harness.NoError(b, err)
+	harness.NoError(b, db.Close())
+}
+
+// copyInPostgres is like copyInSQLite.
+func copyInPostgres(b *testing.B, url, statements string) {
+	dialect := strings.NewReplacer("{labels}", "labelled_hour, hourly, filed_at, email_hour",
+		"{id}", "int8send(n * 9000000000000) || int8send(n)",
+		"{number}", "hashint8extended(n, 0)", "{bytes}", "int8send(hashint8extended(n, 0))", "{blob}", "BYTEA",
+		"{text}", "left(md5(random()::TEXT), 24)")
+	_, err := harness.ConnectTo(b, url).Exec(b.Context(), dialect.Replace(statements+"; ANALYZE"))
+	harness.NoError(b, err)
 }
 
 func searchByEmail(b *testing.B, store []string, multiply func()) {
