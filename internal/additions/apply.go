@@ -28,6 +28,9 @@ const (
 // ErrLargeTable means that an index was left out in the mode [Quick].
 var ErrLargeTable = errors.New("the table is too large to be indexed at once")
 
+// buildDirectly is the remedy for a canceled index build. Only a session of its own can turn the role's timeout off.
+const buildDirectly = "run cartd migrate on a direct connection, because statement_timeout applies behind a connection pooler"
+
 // largeTable is the number of rows above which building an index would delay writers noticeably.
 const largeTable = 2000
 
@@ -38,20 +41,31 @@ type Engine interface {
 	lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string, mode Mode) error
 	// adapt returns the SQL that makes a, except for its indexes, in a schema that has the given state.
 	adapt(ctx context.Context, db *sql.DB, st State, a Addition) (script, error)
+	// isSubscriber reports whether the rows of s are replicated from another database.
+	isSubscriber(ctx context.Context, db *sql.DB, s *Schema) (bool, error)
 	// indexLarge returns the statement that indexes a large table, outside a transaction.
 	indexLarge(i Index) string
 }
 
 // script is the SQL for one addition.
 type script struct {
-	create string // the statements of the file
-	finish string // sets the owner and the privileges of new objects; it ends the transaction's work, and may be empty
+	create   string   // the statements of the file
+	handOver string   // sets the owner of new objects; may be empty
+	access   []string // see accessQueries
 }
 
 // Result says why additions are still missing after [Schema.Apply].
 type Result struct {
 	Essential error // concerns an addition with tables or columns, without which a feature is unavailable
 	Optional  error // concerns any other addition, a deferred index or the version table
+
+	outcomes []outcome // for [Backlog]
+}
+
+// outcome says why an addition is missing. err is nil if it is complete.
+type outcome struct {
+	addition Addition
+	err      error
 }
 
 // Err returns nil if the schema is complete.
@@ -79,20 +93,30 @@ func (r *Result) note(name string, essential bool, err error) {
 // does not stop the others. If nothing is missing, Apply neither writes nor locks.
 func (s *Schema) Apply(ctx context.Context, db *sql.DB, engine Engine, mode Mode) (result Result) {
 	r := runner{schema: s, db: db, engine: engine, mode: mode}
-	before, err := r.inspect(ctx, db)
+	state, err := r.inspect(ctx, db)
 	if err != nil {
 		return Result{Essential: fmt.Errorf("inspect the schema: %w", err)}
 	}
 	var complete []Addition
 	for _, a := range s.Additions {
-		err := r.apply(ctx, before, a)
+		changes := errors.Is(state.Check(a), ErrPending)
+		err := r.apply(ctx, state, a)
+		if changes && err == nil { // a later addition may index the new tables
+			state, err = r.inspect(ctx, db)
+			if err != nil {
+				return Result{Essential: fmt.Errorf("inspect the schema: %w", err)}
+			}
+		}
 		result.note(a.Name, a.storesData(), err)
+		if ctx.Err() == nil {
+			result.outcomes = append(result.outcomes, outcome{a, err})
+		}
 		if err == nil {
 			complete = append(complete, a)
 		}
 	}
 	const essential = false // the version table stores no data of the service
-	result.note(s.versions, essential, r.record(ctx, before, complete))
+	result.note(s.versions, essential, r.record(ctx, state, complete))
 	return result
 }
 
@@ -180,6 +204,7 @@ func (r runner) apply(ctx context.Context, before State, a Addition) error {
 		return err
 	}
 	var large []Index
+	var partial bool // some indexes are left to the owner of their table
 	err = r.locked(ctx, before.liveTables(a), func(tx *sql.Tx, current State) error {
 		err := current.Check(a)
 		if !errors.Is(err, ErrPending) {
@@ -191,16 +216,22 @@ func (r runner) apply(ctx context.Context, before State, a Addition) error {
 				return err
 			}
 		}
-		large, err = indexSmall(ctx, tx, current.missingIndexes(a))
-		if err == nil && creates && statements.finish != "" {
-			_, err = tx.ExecContext(ctx, statements.finish)
+		indexes := current.buildableIndexes(a)
+		partial = len(indexes) < len(current.missingIndexes(a))
+		large, err = indexSmall(ctx, tx, indexes)
+		if err == nil && creates {
+			err = statements.finish(ctx, tx)
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return indexLarge(ctx, r.db, r.engine, large, r.mode)
+	err = indexLarge(ctx, r.db, r.engine, large, r.mode)
+	if err == nil && partial {
+		return ErrNotPermitted
+	}
+	return err
 }
 
 // indexSmall builds the indexes of small tables, and returns the others. It first drops any index of the same name, such as
@@ -230,7 +261,11 @@ func indexLarge(ctx context.Context, db *sql.DB, engine Engine, indexes []Index,
 		return ErrLargeTable
 	}
 	for _, i := range indexes {
-		if _, err := db.ExecContext(ctx, engine.indexLarge(i)); err != nil {
+		_, err := db.ExecContext(ctx, engine.indexLarge(i))
+		if sqlState(err) == queryCanceled && ctx.Err() == nil {
+			err = fmt.Errorf("%w; %s", err, buildDirectly)
+		}
+		if err != nil {
 			return fmt.Errorf("build the index %s: %w", i.Name, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package additions_test
 
 import (
+	"errors"
 	"strings"
 
 	"cartd/internal/additions"
@@ -46,7 +47,14 @@ func testAdditionsBelongToTheOwner(d database, server *pgtest.Server, name strin
 	d.exec(dropAll)
 	wantOwned(d.as("heir"))
 	d.exec(dropLedgerTables)
-	wantOwned(d.as("deputy"))
+	deputy := d.as("deputy")
+	result := additions.Ledger.Apply(d.Context(), deputy.db, additions.Postgres, additions.Full)
+	d.check(result.Essential)
+	if !errors.Is(result.Optional, additions.ErrNotPermitted) {
+		d.Errorf("indexing a table that was handed over: got %v", result.Optional)
+	}
+	d.check(d.as("keeper").apply(additions.Full))
+	wantOwned(deputy)
 	d.exec(dropAll + "REVOKE CREATE ON SCHEMA public FROM keeper")
 	wantOwned(d)
 }

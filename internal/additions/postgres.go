@@ -29,13 +29,14 @@ func selectPostgresState(s *Schema) string {
 		}
 	}
 	return `WITH model AS (SELECT relnamespace, relowner` + ofModel(s) + `),
-		found AS (SELECT c.oid, c.relname::TEXT FROM pg_class c JOIN model USING (relnamespace)
+		found AS (SELECT c.oid, c.relname::TEXT, c.relowner FROM pg_class c JOIN model USING (relnamespace)
 			WHERE c.relname IN ('` + strings.Join(names, "', '") + `')
 			AND NOT EXISTS (SELECT 1 FROM pg_index WHERE indexrelid = c.oid AND NOT indisvalid))
 		SELECT coalesce(string_agg(fact, ','), '') FROM (
 			SELECT relname AS fact FROM found
 			UNION ALL SELECT relname || '.' || attname::TEXT FROM found JOIN pg_attribute ON attrelid = found.oid
 				WHERE relname IN ('` + strings.Join(altered, "', '") + `')
+			UNION ALL SELECT relname || '` + isForeign + `' FROM found WHERE NOT pg_has_role(relowner, 'USAGE')
 			UNION ALL SELECT '` + isOwner + `' FROM model WHERE pg_has_role(relowner, 'USAGE')
 			UNION ALL SELECT '` + mayHandOver + `' FROM model WHERE ` + canAlterOwner + `
 			UNION ALL SELECT '` + mayCreate + `' FROM model WHERE has_schema_privilege(relnamespace, 'CREATE')) AS facts`
@@ -81,7 +82,7 @@ func (postgres) lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string
 // ofModel returns the clauses that select the catalog's row for the model table.
 func ofModel(s *Schema) string { return " FROM pg_class WHERE oid = to_regclass('" + s.model + "')" }
 
-// adapt adds the owner and the grants, which must commit with the new tables because nodes use those as soon as they exist.
+// adapt adds the owner and the privileges, which must commit with the new tables because nodes use those as soon as they exist.
 func (postgres) adapt(ctx context.Context, db *sql.DB, st State, a Addition) (script, error) {
 	s := st.schema
 	statements := strings.Join(a.statements, ";\n")
@@ -91,22 +92,18 @@ func (postgres) adapt(ctx context.Context, db *sql.DB, st State, a Addition) (sc
 	}
 	const selectModel = `SELECT relnamespace::REGNAMESPACE::TEXT, quote_ident(pg_get_userbyid(relowner)),
 		pg_get_userbyid(relowner) = current_user`
-	var schema, owner, grants string
+	var schema, owner string
 	var runsAsOwner bool
 	if err := db.QueryRowContext(ctx, selectModel+ofModel(s)).Scan(&schema, &owner, &runsAsOwner); err != nil {
 		return script{}, err
 	}
-	selectGrants := `SELECT coalesce(string_agg(';GRANT ' || privilege_type || ' ON ` + strings.Join(created, ", ") + ` TO ' ||
-			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::REGROLE::TEXT END, ''), '')
-		FROM aclexplode((SELECT coalesce(relacl, acldefault('r', relowner))` + ofModel(s) + `))`
-	err := db.QueryRowContext(ctx, selectGrants).Scan(&grants)
-	unsupported := sqlState(err) == undefinedFunction || sqlState(err) == featureNotSupported // a server that is only compatible
-	if err != nil && !unsupported {
+	access, err := accessQueries(ctx, db, s, created)
+	if err != nil {
 		return script{}, err
 	}
-	result := script{create: strings.ReplaceAll(statements, "@schema", schema), finish: grants}
+	result := script{create: strings.ReplaceAll(statements, "@schema", schema), access: access}
 	if !runsAsOwner && st.has(mayHandOver) {
-		result.finish = handOver(st, owner, created, a.functions) + grants
+		result.handOver = handOver(st, owner, created, a.functions)
 	}
 	return result, nil
 }
@@ -125,6 +122,16 @@ func handOver(st State, owner string, relations, functions []string) string {
 		statements = append(statements, "SET LOCAL ROLE "+owner)
 	}
 	return strings.Join(statements, ";")
+}
+
+// isSubscriber reports whether a logical subscription fills the model table.
+func (postgres) isSubscriber(ctx context.Context, db *sql.DB, s *Schema) (subscribed bool, _ error) {
+	query := "SELECT EXISTS (SELECT 1 FROM pg_subscription_rel WHERE srrelid = to_regclass('" + s.model + "'))"
+	err := db.QueryRowContext(ctx, query).Scan(&subscribed)
+	if isUnsupported(err) || sqlState(err) == insufficientPrivilege {
+		return false, nil
+	}
+	return subscribed, err
 }
 
 func (postgres) indexLarge(i Index) string { return i.create("CONCURRENTLY") }
@@ -157,9 +164,12 @@ const (
 	serializationFailure  = "40001"
 	deadlockDetected      = "40P01"
 	insufficientPrivilege = "42501"
+	undefinedColumn       = "42703"
 	undefinedFunction     = "42883"
+	undefinedTable        = "42P01"
 	duplicateTable        = "42P07"
 	lockNotAvailable      = "55P03"
+	queryCanceled         = "57014"
 )
 
 func sqlState(err error) string {
@@ -168,6 +178,11 @@ func sqlState(err error) string {
 		return coded.SQLState()
 	}
 	return ""
+}
+
+// isUnsupported reports whether a query of the system catalog failed because the server is only compatible with PostgreSQL.
+func isUnsupported(err error) bool {
+	return slices.Contains([]string{featureNotSupported, undefinedColumn, undefinedFunction, undefinedTable}, sqlState(err))
 }
 
 // IsContention reports whether an addition failed because another session holds a lock or has created the same index.

@@ -154,7 +154,7 @@ func (d database) wantComplete() {
 // selectIndexes identifies the indexes of release 0.3.0. The result changes if one is rebuilt.
 const selectIndexes = `SELECT string_agg(oid::TEXT, ' ' ORDER BY oid) FROM pg_class
 	WHERE relnamespace = current_schema()::REGNAMESPACE AND relkind = 'i' AND relname ~ '^(carts|cartd_ledger_(checkouts|outbox|payments))_'
-		AND relname !~ 'email'`
+		AND relname !~ 'email|reference'`
 
 func TestAdoptionDoesNotTouchLiveTables(t *testing.T) {
 	testutil.SkipUnlessLong(t)
@@ -163,7 +163,9 @@ func TestAdoptionDoesNotTouchLiveTables(t *testing.T) {
 	d.extendAsThirdRelease()
 	indexes := d.text(selectIndexes)
 	release := d.hold("LOCK carts, fragments, cartd_ledger_checkouts, cartd_ledger_outbox, cartd_ledger_payments IN EXCLUSIVE MODE")
-	d.check(additions.Ledger.Apply(t.Context(), d.db, additions.Postgres, additions.Quick).Err())
+	d.check(additions.Ledger.Apply(t.Context(), d.db, additions.Postgres, additions.Quick).Essential)
+	d.want(versionsIn("cartd_ledger_additions")+" AND version <= 9", // a new index of the payments has to wait
+		"outbox_index payments list_indexes attempts deferred_erasures holds customer_merges email_index")
 	if err := d.apply(additions.Quick); !additions.IsContention(err) {
 		t.Fatalf("got %v, want a lock timeout for the columns that 0.3.0 lacks", err)
 	}
@@ -276,6 +278,9 @@ func TestWithOwnServer(t *testing.T) {
 		"owner":      testAdditionsBelongToTheOwner,
 		"stranger":   testRoleThatCannotHandOver,
 		"denied":     testDeniedVersionTablesAndViews,
+		"defaults":   testDefaultPrivilegesAreRevoked,
+		"policies":   testRowSecurityIsCopied,
+		"lessee":     testRowSecurityOfAnotherOwner,
 		"patterns":   testDumpOfTablePatterns,
 		"concurrent": testConcurrentBehindPooler,
 		"restoring":  testRestoreIsNotDisturbed,

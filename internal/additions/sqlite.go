@@ -28,4 +28,6 @@ func (sqlite) adapt(_ context.Context, _ *sql.DB, _ State, a Addition) (script, 
 	return script{create: sqliteTypes.Replace(strings.Join(a.statements, ";\n"))}, nil
 }
 
+func (sqlite) isSubscriber(context.Context, *sql.DB, *Schema) (bool, error) { return false, nil }
+
 func (sqlite) indexLarge(i Index) string { return i.create("") }

@@ -1,12 +1,9 @@
 package additions
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -25,6 +22,7 @@ const (
 	isOwner     = "is owner"      // the role may alter the released tables
 	mayCreate   = "may create"    // the role may create objects in their PostgreSQL schema
 	mayHandOver = "may hand over" // the role can make its new objects belong to the owner of the released tables
+	isForeign   = " is foreign"   // follows the name of a table that the role may not alter
 )
 
 // State is what the system catalog says about a schema.
@@ -60,12 +58,23 @@ func (st State) missingIndexes(a Addition) (missing []Index) {
 	return missing
 }
 
+// buildableIndexes returns the missing indexes of a that the role may build. The tables of one addition can have different
+// owners, who then each build their part; see Schema.anyOwner.
+func (st State) buildableIndexes(a Addition) []Index {
+	return slices.DeleteFunc(st.missingIndexes(a), func(i Index) bool {
+		if st.has(i.Table) {
+			return st.has(i.Table + isForeign)
+		}
+		return !slices.Contains(a.relations(), i.Table) && st.lacks(mayHandOver) // the role cannot create the table first
+	})
+}
+
 // liveTables returns the existing tables that must be altered or indexed to complete a.
 func (st State) liveTables(a Addition) (tables []string) {
 	if !st.Usable(a) {
 		tables = slices.Clone(a.altered)
 	}
-	for _, i := range st.missingIndexes(a) {
+	for _, i := range st.buildableIndexes(a) {
 		if st.has(i.Table) {
 			tables = append(tables, i.Table)
 		}
@@ -90,6 +99,9 @@ func (st State) Check(a Addition) error {
 
 // permits reports whether the role may complete a.
 func (st State) permits(a Addition) bool {
+	if st.Usable(a) {
+		return len(st.buildableIndexes(a)) > 0 && st.has(mayCreate)
+	}
 	changesExisting := len(st.liveTables(a)) > 0 || len(a.Views) > 0 // views and functions are replaced
 	if changesExisting && st.lacks(isOwner) {
 		return false
@@ -115,52 +127,24 @@ func (st State) Pending() bool {
 	return slices.ContainsFunc(st.schema.Additions, func(a Addition) bool { return errors.Is(st.Check(a), ErrPending) })
 }
 
-// versionTable returns the addition that creates a version table.
-func versionTable(name string) Addition {
-	const columns = "version BIGINT NOT NULL PRIMARY KEY, name TEXT NOT NULL, recorded_at TIMESTAMPTZ NOT NULL DEFAULT CURRENT_TIMESTAMP"
-	return Addition{
-		Name:       name,
-		Tables:     []Table{{Name: name}},
-		statements: []string{"CREATE TABLE IF NOT EXISTS " + name + " (" + columns + ")"},
+// Missing returns the names of the tables, views, columns and indexes of a that do not exist or are invalid.
+func (st State) Missing(a Addition) []string {
+	names := slices.DeleteFunc(slices.Concat(a.relations(), a.columns), st.has)
+	for _, i := range st.missingIndexes(a) {
+		names = append(names, i.Name)
 	}
+	return names
 }
 
-// record makes the version table list the complete additions, and no others that this release knows. Nothing depends on
-// the table, so a role that may not read it leaves it alone.
-func (r runner) record(ctx context.Context, before State, complete []Addition) error {
-	s := r.schema
-	if err := r.apply(ctx, before, s.versionTable); err != nil {
-		return err
+// Remedy says how an operator completes an addition after cartd migrate has left it out. It returns "" if a is complete.
+func (st State) Remedy(a Addition) string {
+	switch err := st.Check(a); {
+	case err == nil:
+		return ""
+	case errors.Is(err, ErrRestoring):
+		return "wait until the restore has ended, or create the index " + st.schema.lastIndex + " again, and repeat cartd migrate"
+	case errors.Is(err, ErrNotPermitted):
+		return "run cartd migrate as the owner of the tables"
 	}
-	versions, rows := make([]string, len(complete)), make([]string, len(complete))
-	for i, a := range complete {
-		versions[i] = strconv.Itoa(a.Version)
-		rows[i] = fmt.Sprintf("(%d, '%s')", a.Version, a.Name)
-	}
-	known := fmt.Sprintf("FROM %s WHERE version <= %d", s.versions, len(s.Additions))
-	wrong := known + " AND version NOT IN (" + strings.Join(slices.Concat([]string{"0"}, versions), ", ") + ")"
-
-	var recorded, mistaken int
-	err := r.db.QueryRowContext(ctx, "SELECT (SELECT count(*) "+known+"), (SELECT count(*) "+wrong+")").Scan(&recorded, &mistaken)
-	if sqlState(err) == insufficientPrivilege {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if recorded == len(complete) && mistaken == 0 {
-		return nil
-	}
-	statements := "DELETE " + wrong
-	if len(rows) > 0 {
-		// Naming the key makes this fail while a dump is being restored, where a second copy of a row would break the key.
-		statements += "; INSERT INTO " + s.versions + " (version, name) VALUES " + strings.Join(rows, ", ") + " ON CONFLICT (version) DO NOTHING"
-	}
-	return r.locked(ctx, nil, func(tx *sql.Tx, current State) error {
-		if err := current.checkRestore(); err != nil {
-			return err
-		}
-		_, err := tx.ExecContext(ctx, statements)
-		return err
-	})
+	return buildDirectly + "; if the warning has another cause, fix that first"
 }
