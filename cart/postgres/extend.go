@@ -20,6 +20,7 @@ func (s *Store) extend(ctx context.Context, mode additions.Mode) error {
 	db := s.source.openDB(s.opts)
 	defer func() { _ = db.Close() }() // all work is already committed
 	result := additions.Carts.Apply(ctx, db, additions.Postgres, mode)
+	s.unmigrated.Record(result)
 	passing := errors.Is(result.Optional, additions.ErrLargeTable) || additions.IsContention(result.Optional) || ctx.Err() != nil
 	failed := result.Optional != nil && !passing
 	failedBefore := s.lacksOptional.Swap(failed)
@@ -28,6 +29,10 @@ func (s *Store) extend(ctx context.Context, mode additions.Mode) error {
 	}
 	return result.Essential
 }
+
+// AwaitingMigration names the features that wait for cartd migrate. It does not query the database, and is not part of the
+// stable API.
+func (s *Store) AwaitingMigration() []string { return s.unmigrated.Features() }
 
 // extendAtStartup makes the additions that take only a moment. labelLoop retries those that fail.
 func (s *Store) extendAtStartup(ctx context.Context) {
@@ -130,6 +135,7 @@ func (s *Store) readSchema(ctx context.Context, c querier) (additions.State, err
 		return additions.State{}, err
 	}
 	state := additions.Carts.ParseState(text)
+	s.unmigrated.Observe(state)
 	s.hasLabelColumns.Store(state.Usable(additions.Labels))
 	s.hasEmailIndex.Store(state.Check(additions.EmailHashes) == nil)
 	return state, nil

@@ -15,6 +15,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/additions"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.
@@ -104,6 +105,7 @@ type Store struct {
 	// emailRetry is the earliest time of the next attempt to index emails, or nil if the last attempt did not fail.
 	emailRetry    atomic.Pointer[time.Time]
 	lacksOptional atomic.Bool // the last attempt to make an optional addition failed
+	unmigrated    additions.Backlog
 	logMode       atomic.Int32
 	fragmented    chan rules.ID // the carts for foldLoop
 	newer         stored.NewerCarts

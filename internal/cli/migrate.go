@@ -2,14 +2,17 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/postgres"
+	"cartd/internal/additions"
 )
 
 func migrateCommand(environ []string) *cobra.Command {
@@ -46,33 +49,95 @@ func migrateCommand(environ []string) *cobra.Command {
 
 func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 	log := commandLogger(cmd)
+	carts := migrationReport{url: url, subject: "the schema", schemas: []*additions.Schema{additions.Carts}}
 	if url != "" {
-		m, err := postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log, URLFile: files.database})
+		var err error
+		carts.Migration, err = postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log, URLFile: files.database})
 		if err != nil {
 			return err
 		}
-		if err := reportMigration(cmd.OutOrStdout(), url, "the schema", m); err != nil {
+	}
+	if url != "" && ledgerURL != "" {
+		if err := carts.write(cmd, files.database); err != nil {
 			return err
 		}
 	}
+
 	o := pgledger.Options{URLFile: files.ofLedger(ledgerURL)}
 	o.Logger = log
 	m, err := pgledger.MigrateWith(cmd.Context(), cmp.Or(ledgerURL, url), o)
-	if err != nil || ledgerURL == "" { // report the ledger only if --ledger-url named it
-		return err
-	}
-	return reportMigration(cmd.OutOrStdout(), ledgerURL, "the schema of the ledger", m)
-}
-
-func reportMigration(w io.Writer, url, schema string, m postgres.Migration) error {
-	address, err := postgres.Address(url)
 	if err != nil {
 		return err
 	}
-	if m.From == m.To {
-		_, err = fmt.Fprintf(w, "%s: %s is up to date, at version %d\n", address, schema, m.To)
-	} else {
-		_, err = fmt.Fprintf(w, "%s: %s went from version %d to %d\n", address, schema, m.From, m.To)
+	if ledgerURL == "" { // the ledger gets a report of its own only if --ledger-url named it
+		carts.schemas = append(carts.schemas, additions.Ledger)
+		return carts.write(cmd, files.database)
 	}
+	ledger := migrationReport{Migration: m, url: ledgerURL, subject: "the schema of the ledger", schemas: []*additions.Schema{additions.Ledger}}
+	return ledger.write(cmd, o.URLFile)
+}
+
+// migrationReport describes one database after its migration.
+type migrationReport struct {
+	postgres.Migration
+	url     string
+	subject string
+	schemas []*additions.Schema
+}
+
+// write prints the version of the schema, the parts that are still missing, and how to add them.
+func (r migrationReport) write(cmd *cobra.Command, urlFile string) error {
+	address, err := postgres.Address(r.url)
+	if err != nil {
+		return err
+	}
+	missing, err := r.missing(cmd.Context(), urlFile)
+	if err != nil { // the migration itself has succeeded
+		missing = fmt.Sprintf("  cannot check for missing parts: %v\n", err)
+	}
+	var outcome string
+	switch {
+	case r.From != r.To:
+		outcome = fmt.Sprintf("went from version %d to %d", r.From, r.To)
+	case missing == "":
+		outcome = fmt.Sprintf("is up to date, at version %d", r.To)
+	default:
+		outcome = fmt.Sprintf("is at version %d", r.To)
+	}
+	if missing != "" && err == nil {
+		outcome += ", but these parts are missing:"
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %s %s\n%s", address, r.subject, outcome, missing)
 	return err
+}
+
+// missing returns a line for each incomplete addition, followed by the remedies. It returns "" if the schemas are complete.
+func (r migrationReport) missing(ctx context.Context, urlFile string) (string, error) {
+	sidecar, err := postgres.NewSidecar(r.url, postgres.Options{URLFile: urlFile, ReadOnly: true})
+	if err != nil {
+		return "", err
+	}
+	defer sidecar.Close()
+	db := sidecar.OpenDB()
+	defer db.Close() //nolint:errcheck // only read
+
+	var parts, remedies []string
+	for _, s := range r.schemas {
+		var facts string
+		if err := db.QueryRowContext(ctx, s.SelectState()).Scan(&facts); err != nil {
+			return "", err
+		}
+		state := s.ParseState(facts)
+		for _, a := range s.Additions {
+			names := state.Missing(a)
+			if len(names) == 0 {
+				continue
+			}
+			parts = append(parts, fmt.Sprintf("  %s, for %s\n", strings.Join(names, ", "), a.Feature()))
+			if remedy := "To finish, " + state.Remedy(a) + ".\n"; !slices.Contains(remedies, remedy) {
+				remedies = append(remedies, remedy)
+			}
+		}
+	}
+	return strings.Join(slices.Concat(parts, remedies), ""), nil
 }

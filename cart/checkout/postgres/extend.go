@@ -25,7 +25,35 @@ const (
 func (w *watched) apply(ctx context.Context, mode additions.Mode) additions.Result {
 	db := w.db.OpenDB()
 	defer func() { _ = db.Close() }() // all work is already committed
-	return additions.Ledger.Apply(ctx, db, additions.Postgres, mode)
+	result := additions.Ledger.Apply(ctx, db, additions.Postgres, mode)
+	w.unmigrated.Record(result)
+	return result
+}
+
+// AwaitingMigration implements [sqlledger.Ledger.AwaitingMigration]. It includes the tables that the role may not use.
+func (w *watched) AwaitingMigration() (features []string) {
+	waiting := w.unmigrated.Features()
+	missing := w.state.Load().missing
+	for _, a := range additions.Ledger.Additions {
+		if missing.Includes(a) || slices.Contains(waiting, a.Feature()) {
+			features = append(features, a.Feature())
+		}
+	}
+	return features
+}
+
+// noticeMigration finds out whether another process has made the additions that this one could not.
+func (w *watched) noticeMigration(ctx context.Context) {
+	if len(w.unmigrated.Features()) == 0 {
+		return
+	}
+	var state string
+	err := w.db.Read(ctx, func(b *pgx.Batch) {
+		b.Queue(additions.Ledger.SelectState()).QueryRow(func(row pgx.Row) error { return row.Scan(&state) })
+	})
+	if err == nil { // the health check reports outages
+		w.unmigrated.Observe(additions.Ledger.ParseState(state))
+	}
 }
 
 // extend makes the additions that take only a moment, and leaves the others to keepIndexed. It logs the first of a series of
@@ -75,6 +103,7 @@ func (w *watched) keepIndexed(ctx context.Context) {
 	const longestWait = time.Hour
 	for wait := extendEvery; retry.Sleep(ctx, wait); {
 		if !w.unindexed.Swap(false) {
+			w.noticeMigration(ctx)
 			wait = extendEvery
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
+	"cartd/internal/additions"
 	"cartd/internal/recovery"
 )
 
@@ -42,6 +43,8 @@ type watched struct {
 	checkNow  chan struct{}          // starts the next health check early
 	stop      context.CancelFunc
 	running   sync.WaitGroup
+
+	unmigrated additions.Backlog
 
 	relieved   atomic.Bool               // other processes are the followers
 	followedAt atomic.Pointer[time.Time] // when follow last read all changes; nil if it has skipped some since

@@ -9,6 +9,7 @@ type sharedDatabase interface {
 	Recovery() *recovery.State
 	RelievedSummary() *Summary
 	Connections() (pool, allowed int)
+	AwaitingMigration() []string
 }
 
 // SetFollower sets whether this process reads and retains the sales of all others, as it does at first. Any other process
@@ -42,6 +43,15 @@ func (l *Ledger) Connections() (pool, allowed int) {
 		return db.Connections()
 	}
 	return 0, 0
+}
+
+// AwaitingMigration names the features that wait for cartd migrate. It does not query the database, and is not part of the
+// stable API.
+func (l *Ledger) AwaitingMigration() []string {
+	if db, ok := l.db.(sharedDatabase); ok {
+		return db.AwaitingMigration()
+	}
+	return nil
 }
 
 // relievedSummary returns the latest summary if other processes are the followers, even if this one has written since.

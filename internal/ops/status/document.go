@@ -60,6 +60,8 @@ type Document struct {
 	Streams int64           `json:"streams"`         // event streams that clients have open on this node
 	Files   map[string]File `json:"files,omitempty"` // files that are reloaded when they change, by flag name
 
+	AwaitingMigration []string `json:"awaiting_migration,omitempty"` // features that wait for cartd migrate
+
 	SharedAddress *SharedAddress `json:"shared_address,omitempty"` // nil unless one was seen recently
 
 	Carts *Carts `json:"carts,omitempty"` // nil until the store is open

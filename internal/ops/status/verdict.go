@@ -86,6 +86,7 @@ func Judge(doc *Document) []Finding {
 	all.pricing(doc)
 	all.checkout(doc)
 	all.upgrade(doc)
+	all.schema(doc)
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return all
 }

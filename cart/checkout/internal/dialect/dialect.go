@@ -105,6 +105,9 @@ var Payments = bitOf(additions.Payments)
 
 func bitOf(a additions.Addition) Missing { return 1 << a.Version }
 
+// Includes reports whether the tables of a are missing.
+func (m Missing) Includes(a additions.Addition) bool { return m&bitOf(a) != 0 }
+
 // HasPayments reports whether the ledger can store payment attempts.
 func (m Missing) HasPayments() bool { return m&Payments == 0 }
 
