@@ -38,3 +38,34 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-deps
       - run: make stress PACKAGES='${{ matrix.packages }}' LIMIT=${{ matrix.limit }}
+
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    container: golang:1.26-bookworm
+    strategy:
+      fail-fast: false
+      matrix:
+        module: [., deploy/package, test/bench/baselines] # the modules in .ci only pin tools
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
+        working-directory: ${{ matrix.module }}
+
+  npm-audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - name: Audit every lock file
+        run: |
+          status=0
+          for lock in $(git ls-files '*package-lock.json'); do
+            echo "$lock"
+            (cd "$(dirname "$lock")" && npm audit --package-lock-only) || status=1
+          done
+          exit "$status"
