@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
 	"fmt"
@@ -16,8 +17,11 @@ import (
 const (
 	// ExtraTokenLifetime is how long an extra token is valid. It does not keep the cart from expiring sooner.
 	ExtraTokenLifetime = 30 * 24 * time.Hour
-	// MaxExtraTokens is how many extra tokens a cart can get. Expired ones count, because a register is never dropped.
+	// MaxExtraTokens is how many unexpired extra tokens a cart can have.
 	MaxExtraTokens = 100
+	// maxLifetimeTokens is how many extra tokens a cart can get in all, which is one a day for over ten years. A register
+	// is never dropped. Nor can it be reused: two regions could choose the same one, and one token would be lost.
+	maxLifetimeTokens = 4000
 )
 
 func extraTokenRegister(hash []byte) string { return prefixToken + hex.EncodeToString(hash[:8]) }
@@ -32,11 +36,8 @@ func (by Editor) IssueToken(s *State, t Token) (*crdt.Delta, time.Time, error) {
 	if KindOf(s) != GuestCart {
 		return nil, time.Time{}, invalid("", "only a guest's cart has tokens; a customer logs in instead")
 	}
-	if len(s.Registers.WithPrefix(prefixToken)) >= MaxExtraTokens {
-		return nil, time.Time{}, &Error{
-			Reason: TooLarge,
-			Detail: fmt.Sprintf("the cart has had %d extra tokens, which is the limit", MaxExtraTokens),
-		}
+	if err := checkExtraTokens(s, by.Now.Time); err != nil {
+		return nil, time.Time{}, err
 	}
 	hash, expires := t.hash(), by.Now.Add(ExtraTokenLifetime).Truncate(time.Second).UTC()
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
@@ -46,16 +47,55 @@ func (by Editor) IssueToken(s *State, t Token) (*crdt.Delta, time.Time, error) {
 	return d, expires, nil
 }
 
+// checkExtraTokens returns an error if cart s cannot get another extra token at now.
+func checkExtraTokens(s *State, now time.Time) error {
+	issued := s.Registers.WithPrefix(prefixToken)
+	if len(issued) >= maxLifetimeTokens {
+		return &Error{
+			Reason: TooLarge,
+			Detail: fmt.Sprintf("the cart has had %d extra tokens, including expired ones, which is the limit; use a new cart", maxLifetimeTokens),
+		}
+	}
+	valid := 0
+	for _, r := range issued {
+		if _, expires, ok := parseExtraToken(r.Value); ok && now.Before(expires) {
+			valid++
+		}
+	}
+	if valid >= MaxExtraTokens {
+		return &Error{
+			Reason: TooLarge,
+			Detail: fmt.Sprintf("the cart has %d unexpired extra tokens, which is the limit; retry when one has expired", MaxExtraTokens),
+		}
+	}
+	return nil
+}
+
+// parseExtraToken splits the value of an extra token's register.
+func parseExtraToken(value string) (hash string, expires time.Time, ok bool) {
+	if len(value) < sha256.Size {
+		return "", time.Time{}, false
+	}
+	seconds, err := strconv.ParseInt(value[sha256.Size:], 10, 64)
+	return value[:sha256.Size], time.Unix(seconds, 0), err == nil
+}
+
 // OpensAt reports whether t is the token of cart s, or one of its extra tokens that is still valid at now.
 func (t Token) OpensAt(s *State, now time.Time) bool {
 	if t.Opens(s) {
 		return true
 	}
+	expires, ok := t.Expiry(s)
+	return ok && now.Before(expires)
+}
+
+// Expiry returns the time at which t expires. It returns false unless t is an extra token of cart s.
+func (t Token) Expiry(s *State) (expires time.Time, ok bool) {
 	hash := t.hash()
 	value, _ := s.Registers.Get(extraTokenRegister(hash[:]))
-	if len(value) < len(hash) || subtle.ConstantTimeCompare([]byte(value[:len(hash)]), hash[:]) != 1 {
-		return false
+	stored, expires, ok := parseExtraToken(value)
+	if !ok || subtle.ConstantTimeCompare([]byte(stored), hash[:]) != 1 {
+		return time.Time{}, false
 	}
-	expires, err := strconv.ParseInt(value[len(hash):], 10, 64)
-	return err == nil && now.Unix() < expires
+	return expires, true
 }

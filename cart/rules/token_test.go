@@ -44,6 +44,44 @@ func TestExtraTokens(t *testing.T) {
 	}
 }
 
+func TestExpiredExtraTokensDoNotCount(t *testing.T) {
+	clock := newClock()
+	c := create(t, shop{Now: clock.Now})
+	issue := func() error {
+		_, _, err := c.editor().IssueToken(c.state, NewToken())
+		return err
+	}
+	for month := range 3 {
+		var token Token
+		for range MaxExtraTokens {
+			token, _ = c.issueToken()
+		}
+		clock.advance(ExtraTokenLifetime - time.Second)
+		wantReason(t, issue(), TooLarge)
+		if !token.OpensAt(c.state, clock.Now()) {
+			t.Fatalf("the last token of month %d does not open the cart", month)
+		}
+		clock.advance(time.Second)
+	}
+}
+
+func TestExpiredExtraTokensAreBounded(t *testing.T) {
+	c := create(t, shop{Now: newClock().Now})
+	event := crdt.Event{Replica: c.editor().Replica, At: c.state.Lifetime.Updated + 1}
+	history := event.Touch(c.state)
+	for range maxLifetimeTokens - 1 {
+		hash := NewToken().hash()
+		event.Write(history, extraTokenRegister(hash[:]), string(hash[:])+"0000000001", false)
+	}
+	c.state = applyDelta(c.state, history)
+	c.issueToken()
+	_, _, err := c.editor().IssueToken(c.state, NewToken())
+	wantReason(t, err, TooLarge)
+	if size := len(crdt.AppendState(nil, c.state)); size > 400<<10 {
+		t.Errorf("the cart takes %d bytes", size)
+	}
+}
+
 func TestExtraTokensAreBounded(t *testing.T) {
 	guest, customer, _ := beforeLogin(t)
 	for range MaxExtraTokens {
