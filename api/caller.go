@@ -170,7 +170,7 @@ func (c *caller) canSetPrices() pricingAllowed { return pricingAllowed(c.hasScop
 
 // access returns the caller's credentials in the form that package cart checks.
 func (c *caller) access() cart.Access {
-	a := cart.Access{Trusted: c.trusted(), Customer: c.customer}
+	a := cart.Access{Trusted: c.trusted(), Customer: c.customer, Expires: c.jwtExpiry}
 	needsToken := c.customer != "" || !c.isBackEnd() // an API key without a customer needs none
 	if c.hasToken && needsToken {
 		a.Token = &c.token

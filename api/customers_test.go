@@ -213,6 +213,32 @@ func TestStreamEndsWithItsJWT(t *testing.T) {
 	})
 }
 
+// A ticket lasts no longer than the JWT that requested it, and neither does its stream.
+func TestTicketStreamEndsWithItsJWT(t *testing.T) {
+	const leeway = time.Minute
+	for _, left := range []time.Duration{20 * time.Second, 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			m := openFullShop(t)
+			c := m.customerScene()
+			m.handler = New(m.options)
+			end := time.Now().Add(left).Truncate(time.Second)
+			jwt := edToken(c.customer, object{"exp": end.Add(-leeway).Unix()})
+
+			var ticket Ticket
+			m.do("POST", c.path+ticketsPath, "", bearer(jwt)...).want(201).decode(&ticket)
+			if ticket.ExpiresAt.After(end) {
+				t.Errorf("the ticket expires %v after its JWT", ticket.ExpiresAt.Sub(end))
+			}
+			stream := c.path + "/events?ticket=" + ticket.Ticket
+			m.do("GET", stream, "").want(200)
+			if late := time.Since(end); late != 0 {
+				t.Errorf("the stream ended %v after its JWT, want 0s", late)
+			}
+			m.do("GET", stream, "").wantProblem(404, "cart-not-found", "")
+		})
+	}
+}
+
 // ownerOfOne is a Forwarder that forwards requests for one cart and handles all others locally.
 type ownerOfOne struct {
 	id    string

@@ -71,8 +71,8 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		open = t.sendCart("cart.snapshot", q.Cart, state, last)
 	}
 	end := time.Now().Add(minStream + rand.N(maxStream-minStream-heartbeat))
-	if c := callerOf(w); c.jwt != "" && c.jwtExpiry.Before(end) {
-		end = c.jwtExpiry
+	if deadline, ok := follower.Deadline(); ok && deadline.Before(end) {
+		end = deadline
 	}
 	for open && time.Now().Before(end) {
 		ctx, cancel := context.WithTimeout(r.Context(), min(heartbeat, time.Until(end)))

@@ -21,6 +21,9 @@ type Access struct {
 	// Customer grants access to that customer's carts, including one that does not exist yet. If Customer is set,
 	// Trusted no longer grants access to other carts.
 	Customer string
+	// Expires is when the proof of Customer, such as a JWT, stops being valid, or zero if it never does. It limits the
+	// caller's tickets and sets [Follower.Deadline]. The caller must reject a proof that has already expired.
+	Expires time.Time
 
 	follows  bool
 	inspects bool // may also access a merged or expired cart
@@ -29,20 +32,45 @@ type Access struct {
 // internalAccess is used for the Service's own reads and writes.
 var internalAccess = Access{Trusted: true, inspects: true}
 
-// grants reports whether the credentials in a are valid for the cart.
-func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
+// grants reports whether the credentials in a are valid for the cart. It also returns the time until which they allow
+// following it, which is zero if there is no limit.
+func (s *Service) grants(a Access, state *crdt.State, now time.Time) (deadline time.Time, ok bool) {
 	if a.Customer != "" {
 		if customer, _ := rules.CustomerOf(state); customer == a.Customer {
-			return true
+			return time.Time{}, true
 		}
 	} else if a.Trusted {
-		return true
+		return time.Time{}, true
 	}
-	if a.Token != nil && a.Token.OpensAt(state, now) {
-		return true
+	if a.Token != nil {
+		if a.Token.Opens(state) {
+			return time.Time{}, true
+		}
+		if expires, ok := a.Token.Expiry(state); ok && now.Before(expires) {
+			return expires, true
+		}
 	}
 	usesTicket := a.follows && a.Ticket != nil
-	return usesTicket && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
+	if usesTicket && a.Ticket.current(now) {
+		return a.Ticket.verify(s.ticketKeys(state))
+	}
+	return time.Time{}, false
+}
+
+// followDeadline returns the time until which a caller that has just read state may follow the cart, or zero if there is
+// no limit.
+func (s *Service) followDeadline(a Access, state *crdt.State) time.Time {
+	now := s.env.Clock.Moment().Time
+	deadline, ok := s.grants(a, state, now)
+	switch {
+	case !ok: // the credentials have expired since the read
+		return now
+	case deadline.IsZero():
+		return a.Expires
+	case !a.Expires.IsZero() && a.Expires.Before(deadline):
+		return a.Expires
+	}
+	return deadline
 }
 
 // authorize returns an error if the caller may not use the cart. Only a caller with valid credentials may learn that it
@@ -50,7 +78,7 @@ func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
 func (s *Service) authorize(state *crdt.State, a Access) error {
 	now, kind := s.env.Clock.Moment(), rules.KindOf(state)
 	into, closed := now.Closed(state)
-	granted := s.grants(a, state, now.Time) // checked even for a tombstone, so that the timing is the same
+	_, granted := s.grants(a, state, now.Time) // checked even for a tombstone, so that the timing is the same
 	claimsOwnership := a.Token != nil || a.Customer != ""
 	switch {
 	case state.Erased && claimsOwnership: // a tombstone does not record its owner

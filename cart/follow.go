@@ -3,6 +3,7 @@ package cart
 import (
 	"context"
 	"errors"
+	"time"
 
 	"cartd/cart/internal/resident"
 	"cartd/cart/internal/sched"
@@ -18,6 +19,7 @@ type Follower struct {
 	lifetime   crdt.Lifetime   // of the last state read
 	dormant    bool            // the last state was the empty stand-in for a customer's cart
 	access     Access          // for reading the next state
+	deadline   time.Time       // see Deadline
 	awaited    *rules.Context  // the client's context, until a state includes it
 	watch      *resident.Watch // renewed before each read
 	subscribed bool            // this node owned the cart at the last check, and so receives all its changes
@@ -34,6 +36,7 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		return nil, nil, err
 	}
 	f.remember(state)
+	f.deadline = s.followDeadline(a, state)
 	if len(state.VV) == 0 { // only the customer can read a cart that does not exist yet
 		f.access.Customer = a.Customer
 	}
@@ -67,6 +70,10 @@ func (s *Service) newFollower(id rules.ID) *Follower {
 	watch := s.table.Watch(id)
 	return &Follower{service: s, id: id, watch: watch, subscribed: watch.Owned(), access: Access{Trusted: true}}
 }
+
+// Deadline returns the time at which the caller must stop following, because its credentials expire. For a ticket,
+// these are the credentials that requested it. ok is false if there is no such time.
+func (f *Follower) Deadline() (deadline time.Time, ok bool) { return f.deadline, !f.deadline.IsZero() }
 
 // Close unsubscribes the Follower.
 func (f *Follower) Close() { f.watch.Close() }

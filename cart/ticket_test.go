@@ -2,12 +2,16 @@ package cart
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/internal/base/wire"
 	"cartd/internal/testutil"
 )
 
@@ -130,6 +134,113 @@ func TestTicketSecrets(t *testing.T) {
 			if (err == nil) != test.opens {
 				t.Errorf("ticket %s: unexpected outcome, error %v", test.name, err)
 			}
+		}
+	})
+}
+
+// deadlineOf returns the deadline of a Follower with the given credentials, or zero if it has none.
+func deadlineOf(t *testing.T, s *Service, id rules.ID, a Access) time.Time {
+	t.Helper()
+	f, _, err := s.Follow(t.Context(), id, a, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	deadline, _ := f.Deadline()
+	return deadline
+}
+
+// ticketFor returns a ticket for c, requested with credentials that expire at the given time.
+func ticketFor(t *testing.T, s *Service, c *client, expires time.Time) *Ticket {
+	t.Helper()
+	a := c.access()
+	a.Expires = expires
+	ticket, err := s.Ticket(t.Context(), c.id, a, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &ticket
+}
+
+// A ticket has a deadline only if all nodes accept that form. An upgraded node accepts both forms at any time.
+func TestTicketDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		at := func(version uint64) *Service {
+			secrets := func() [][]byte { return [][]byte{[]byte("secret")} }
+			return start(t, Options{Store: db, Wire: func() uint64 { return version }, TicketSecrets: secrets})
+		}
+		mixed, upgraded := at(wire.TicketDeadlines-1), at(wire.TicketDeadlines)
+		c := create(t, upgraded)
+		soon := time.Now().Add(10 * time.Minute)
+		for _, test := range []struct {
+			name          string
+			issuer        *Service
+			expires, want time.Time
+		}{
+			{"after the upgrade", upgraded, soon, soon},
+			{"during the upgrade", mixed, soon, time.Time{}},
+			{"for lasting credentials", upgraded, time.Time{}, time.Time{}},
+			{"for a JWT of a thousand years", upgraded, soon.AddDate(1000, 0, 0), time.Unix(math.MaxUint32, 0)},
+		} {
+			ticket := ticketFor(t, test.issuer, c, test.expires)
+			for _, s := range []*Service{mixed, upgraded} {
+				if got := deadlineOf(t, s, c.id, Access{Ticket: ticket}); !got.Equal(test.want) {
+					t.Errorf("%s: got the deadline %v, want %v", test.name, got, test.want)
+				}
+			}
+			if test.want.IsZero() && ticket.proof != ticket.sign([]byte("secret")) {
+				t.Errorf("%s: earlier releases would reject the ticket", test.name)
+			}
+		}
+
+		for i := range sha256.Size {
+			altered := ticketFor(t, upgraded, c, soon)
+			altered.proof[i] ^= 1
+			_, _, err := upgraded.Follow(t.Context(), c.id, Access{Ticket: altered}, nil)
+			wantReason(t, err, rules.NotFound)
+		}
+	})
+}
+
+func TestExtraTokenLimitsFollowing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, Options{Store: newFakeStore()})
+		c := create(t, s)
+		token, expires, _, err := s.IssueToken(t.Context(), c.id, Access{Trusted: true}, store.Default)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ticket, err := s.Ticket(t.Context(), c.id, Access{Token: &token}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, a := range map[string]Access{"the token": {Token: &token}, "its ticket": {Ticket: &ticket}} {
+			if got := deadlineOf(t, s, c.id, a); !got.Equal(expires) {
+				t.Errorf("%s: got the deadline %v, want %v", name, got, expires)
+			}
+		}
+	})
+}
+
+// The other node on a shared database may run an earlier release.
+func TestTicketsOfStandaloneNodesOnOneDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newDatabase()
+		old, next := db.launch(t), db.launch(t)
+		testutil.Sleep(takeover)
+		c := create(t, next.Service)
+		hasDeadline := func() bool {
+			ticket := ticketFor(t, next.Service, c, time.Now().Add(time.Hour))
+			return !deadlineOf(t, next.Service, c.id, Access{Ticket: ticket}).IsZero()
+		}
+		if hasDeadline() {
+			t.Error("a ticket has a deadline while the database is shared")
+		}
+		old.stop()
+		testutil.Sleep(takeover)
+		if !hasDeadline() {
+			t.Error("a ticket has no deadline although the node is alone")
 		}
 	})
 }
