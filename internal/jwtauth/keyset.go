@@ -33,6 +33,7 @@ var (
 // KeySet holds the keys that verify token signatures: either public keys or one shared secret.
 type KeySet struct {
 	keys   []key
+	jwks   []jwkset.JWKMarshal // the public parts of keys, for saving them
 	secret bool
 	digest [sha256.Size]byte
 }
@@ -108,6 +109,7 @@ func ParseKeySet(text []byte) (*KeySet, error) {
 			return nil, err
 		}
 		set.keys = append(set.keys, key{jwk.Marshal().KID, algorithms, jwk.Key()})
+		set.jwks = append(set.jwks, jwk.Marshal())
 	}
 	set.digest = [sha256.Size]byte(digest.Sum(nil))
 	if len(set.keys) == 0 {

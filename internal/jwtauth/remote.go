@@ -2,6 +2,8 @@ package jwtauth
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -11,7 +13,7 @@ import (
 const (
 	fetchEvery   = time.Hour
 	retryEvery   = time.Minute      // interval after a failure
-	keylessEvery = 2 * time.Second  // interval while there are no keys, so that no customer can be served
+	keylessEvery = 2 * time.Second  // interval while there are no keys, or only saved ones
 	refetchEvery = 10 * time.Second // minimum interval between the fetches that tokens cause
 	fetchWait    = time.Second      // how long a request waits for a fetch in progress
 )
@@ -22,6 +24,10 @@ type remote struct {
 	issuer   *issuer
 	client   *http.Client
 	wanted   chan struct{} // wakes run
+
+	// Only run uses these.
+	file       *keyFile // nil if the keys are not saved
+	saveFailed bool
 
 	mu          sync.Mutex
 	fetched     chan struct{} // closed when the pending or running fetch ends; nil if there is none
@@ -35,14 +41,21 @@ func newRemote(v *Verifier, i *issuer) *remote {
 
 // run fetches the keys immediately, and then periodically and on demand, until ctx is done.
 func (r *remote) run(ctx context.Context, log *slog.Logger) {
-	for {
+	onlySaved := false
+	for first := true; ; first = false {
 		keys, err := fetchKeys(ctx, r.client, &r.issuer.Provider)
 		if ctx.Err() != nil {
 			return
 		}
+		if keys != nil {
+			onlySaved = false
+		} else if first { // no earlier, so that a restart drops a withdrawn key at once
+			onlySaved = r.useSavedKeys(log)
+		}
 		r.applyFetch(keys, err, log)
+		r.save(keys, log)
 		pause := fetchEvery
-		if r.keyCount() == 0 {
+		if r.keyCount() == 0 || onlySaved {
 			pause = keylessEvery
 		} else if err != nil {
 			pause = retryEvery
@@ -54,6 +67,37 @@ func (r *remote) run(ctx context.Context, log *slog.Logger) {
 			return
 		}
 	}
+}
+
+// useSavedKeys installs the keys that an earlier process fetched, and reports whether it did.
+func (r *remote) useSavedKeys(log *slog.Logger) bool {
+	if r.file == nil {
+		return false
+	}
+	keys, fetchedAt, err := r.file.load(time.Now())
+	if errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	if err != nil {
+		log.Warn("ignoring the saved JWT verification keys; customers are served once a fetch succeeds", "file", r.file.path(), "error", err)
+		return false
+	}
+	r.verifier.SetKeys(r.issuer.Issuer, keys)
+	log.Info("using the saved JWT verification keys until a fetch succeeds", "keys", keys.Names(), "fetched_at", fetchedAt)
+	return true
+}
+
+// save records the keys of a fetch, which are nil if it failed. It logs only the first of consecutive failures.
+func (r *remote) save(keys *KeySet, log *slog.Logger) {
+	if r.file == nil || keys == nil {
+		return
+	}
+	err := r.file.save(keys, time.Now())
+	if err != nil && !r.saveFailed {
+		log.Warn("cannot save the JWT verification keys; a restart during the provider's outage will lose them; "+
+			"check that --data-dir is writable and has free space", "error", err)
+	}
+	r.saveFailed = err != nil
 }
 
 func (r *remote) keyCount() int { return len(r.issuer.public.Load().keys) }

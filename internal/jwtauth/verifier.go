@@ -59,6 +59,16 @@ func New(providers ...Provider) *Verifier {
 	return v
 }
 
+// SaveKeysIn makes v keep a copy of the fetched keys in dir, and use that copy if its first fetch fails. It must be
+// called before [Verifier.Run].
+func (v *Verifier) SaveKeysIn(dir string) {
+	for _, i := range v.issuers {
+		if i.remote != nil {
+			i.remote.file = newKeyFile(dir, &i.Provider)
+		}
+	}
+}
+
 // Run keeps the fetched keys up to date until ctx is done. It returns at once if no provider has keys to fetch.
 func (v *Verifier) Run(ctx context.Context, log *slog.Logger) {
 	var fetchers sync.WaitGroup

@@ -107,6 +107,9 @@ func (n *Node) verifyTokens(o *api.Options) {
 		return
 	}
 	v := c.Verifier()
+	if n.config.usesDataDir() {
+		v.SaveKeysIn(n.config.DataDir)
+	}
 	n.customers.verifier = v
 	n.background(func(ctx context.Context) { v.Run(ctx, n.log) })
 	issuersOf := make(map[reload.TokenKeySource][]string) // a repeated --jwt-issuer shares its files

@@ -28,18 +28,9 @@ func readNote(dir, name string, limit int64) ([]byte, error) {
 // writeNote atomically replaces the file name in dir with the JSON encoding of content. A crash leaves either the old
 // file or the new one.
 func writeNote(dir, name string, content any) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(dir, "."+name+".*")
+	text, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(json.NewEncoder(f).Encode(content), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return fileutil.SyncDir(dir)
+	return fileutil.Replace(dir, name, append(text, '\n'))
 }
