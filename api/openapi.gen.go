@@ -1425,7 +1425,7 @@ type SignedMoney = Money
 
 // Ticket A short-lived credential for opening one cart's event stream.
 type Ticket struct {
-	// ExpiresAt The time until which the ticket can open a stream, one minute after its creation.
+	// ExpiresAt The time until which the ticket can open a stream, at most one minute after its creation.
 	ExpiresAt time.Time `json:"expires_at"`
 
 	// Ticket The value for the `ticket` query parameter: 48 base64url characters.

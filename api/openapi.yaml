@@ -631,7 +631,8 @@ paths:
       summary: Create an event stream ticket
       description: |
         Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-        any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+        any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+        but ends when the JWT or extra token that requested the ticket expires.
         If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
       parameters:
         - $ref: '#/components/parameters/CartContext'
@@ -721,7 +722,7 @@ paths:
         Returns a further `Cart-Token` for a guest cart, such as for the link in a reminder email. It is valid for 30
         days, and the cart's other tokens stay valid. The request has no body, and does not extend the cart's life.
 
-        Returns 422 for a customer cart, and if the cart already has 100 such tokens.
+        Returns 422 for a customer cart, and if the cart has 100 unexpired tokens of this kind or has had 4,000 in all.
 
         Requires an API key with the `storefront` scope.
       security:
@@ -3976,7 +3977,7 @@ components:
           type: string
           pattern: '^[A-Za-z0-9_-]{48}$'
         expires_at:
-          description: The time until which the ticket can open a stream, one minute after its creation.
+          description: The time until which the ticket can open a stream, at most one minute after its creation.
           type: string
           format: date-time
 

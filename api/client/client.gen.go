@@ -1438,7 +1438,7 @@ type SignedMoney = Money
 
 // Ticket A short-lived credential for opening one cart's event stream.
 type Ticket struct {
-	// ExpiresAt The time until which the ticket can open a stream, one minute after its creation.
+	// ExpiresAt The time until which the ticket can open a stream, at most one minute after its creation.
 	ExpiresAt time.Time `json:"expires_at"`
 
 	// Ticket The value for the `ticket` query parameter: 48 base64url characters.
@@ -1827,7 +1827,8 @@ type ClientInterface interface {
 	// CreateTicket Create an event stream ticket
 	//
 	// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+	// but ends when the JWT or extra token that requested the ticket expires.
 	// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
@@ -2424,7 +2425,8 @@ func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...Re
 // CreateTicket Create an event stream ticket
 //
 // Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+// but ends when the JWT or extra token that requested the ticket expires.
 // If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 //
 // Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
@@ -4414,7 +4416,8 @@ type ClientWithResponsesInterface interface {
 	// CreateTicketWithResponse Create an event stream ticket
 	//
 	// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+	// but ends when the JWT or extra token that requested the ticket expires.
 	// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -5591,7 +5594,8 @@ func (c *ClientWithResponses) FollowCartWithResponse(ctx context.Context, cartID
 // CreateTicketWithResponse Create an event stream ticket
 //
 // Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+// but ends when the JWT or extra token that requested the ticket expires.
 // If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 //
 // Returns a wrapper object for the known response body format(s).

@@ -168,7 +168,7 @@ func (r CreateTokenResponse) StatusCode() int { return r.HTTPResponse.StatusCode
 // Returns a further `Cart-Token` for a guest cart, such as for the link in a reminder email. It is valid for 30
 // days, and the cart's other tokens stay valid. The request has no body, and does not extend the cart's life.
 //
-// Returns 422 for a customer cart, and if the cart already has 100 such tokens.
+// Returns 422 for a customer cart, and if the cart has 100 unexpired tokens of this kind or has had 4,000 in all.
 //
 // Requires an API key with the `storefront` scope.
 //

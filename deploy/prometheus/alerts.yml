@@ -384,7 +384,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot fetch an identity provider's keys"
-          description: "Fetching has failed for 10 minutes. The cached keys stay valid until the node restarts, but JWTs signed with new keys get 503."
+          description: "Fetching has failed for 10 minutes. The cached keys stay valid, but JWTs signed with new keys get 503."
           runbook_url: docs/operations.md#customers-are-not-served
 
       - alert: CartdShopFailing

@@ -3,6 +3,7 @@ package handbook
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -45,6 +46,16 @@ func customersAreNotServed(in *incident) {
 	b.Restart("--customer-key-file", harness.NewKey(in.t))
 	in.awaitStatus("differs from the key in use")
 	in.awaitFiring("CartdCustomersUnserved", "CartdTokenKeysStale")
+	b.Restart()
+	in.awaitStatus("using the previous keys")
+	b.AwaitOwn(200, "Authorization", anna)
+
+	saved, _ := filepath.Glob(filepath.Join(b.Dir, "cartd-jwks-*.json"))
+	for _, file := range saved {
+		if err := os.Remove(file); err != nil {
+			in.t.Fatal(err)
+		}
+	}
 	b.Restart()
 	in.awaitStatus("no keys are available to verify customer tokens")
 	in.awaitResponse(b.Process, harness.OwnCart, 503, "customers-unavailable", "Authorization", anna)

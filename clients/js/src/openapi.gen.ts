@@ -313,7 +313,8 @@ export interface paths {
         /**
          * Create an event stream ticket
          * @description Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
-         *     any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+         *     any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires,
+         *     but ends when the JWT or extra token that requested the ticket expires.
          *     If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
          */
         post: operations["CreateTicket"];
@@ -382,7 +383,7 @@ export interface paths {
          * @description Returns a further `Cart-Token` for a guest cart, such as for the link in a reminder email. It is valid for 30
          *     days, and the cart's other tokens stay valid. The request has no body, and does not extend the cart's life.
          *
-         *     Returns 422 for a customer cart, and if the cart already has 100 such tokens.
+         *     Returns 422 for a customer cart, and if the cart has 100 unexpired tokens of this kind or has had 4,000 in all.
          *
          *     Requires an API key with the `storefront` scope.
          */
@@ -2136,7 +2137,7 @@ export interface components {
             ticket: string;
             /**
              * Format: date-time
-             * @description The time until which the ticket can open a stream, one minute after its creation.
+             * @description The time until which the ticket can open a stream, at most one minute after its creation.
              */
             expires_at: string;
         };

@@ -35,6 +35,6 @@ func (all *findings) customers(doc *Document) {
 	case len(c.OtherKeys) > 0:
 		all.add(AtRisk, "customers", "requests are rejected by nodes whose customer key is not %s: %s", c.Key, strings.Join(c.OtherKeys, ", "))
 	case c.Tokens != nil && c.Tokens.FetchError != "":
-		all.add(AtRisk, "customers", "cannot fetch the JWKS: %s; using the previous keys until the next restart", c.Tokens.FetchError)
+		all.add(AtRisk, "customers", "cannot fetch the JWKS: %s; using the previous keys", c.Tokens.FetchError)
 	}
 }
