@@ -105,6 +105,7 @@ func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
 		return err
 	}
 	p.allowed.Store(s.allowedConns)
+	c.PgConn().CustomData()[sessionLevel] = s.level
 	if p.pooled.Swap(!s.direct) == s.direct || c.Config().DefaultQueryExecMode != p.mode(!s.direct) {
 		return errPoolerChanged{}
 	}
@@ -258,18 +259,24 @@ var errPooledStandby = &pgconn.PgError{Severity: "ERROR", Code: "25006", Message
 
 // setForSession applies the settings to the session, if the backend's process id is the one that the client was given.
 // A pooler makes up that id, so the statement does nothing behind one. It skips the settings that a server which
-// only resembles PostgreSQL may lack. Each row has the number of connections that the server allows.
+// only resembles PostgreSQL may lack. Each row has the number of connections that the server allows, and the
+// default isolation level. Setting that level to itself keeps a reload of the server's configuration from changing it.
 const setForSession = `SELECT set_config(name, setting, false), greatest(0, current_setting('max_connections', true)::BIGINT
 		- coalesce(current_setting('superuser_reserved_connections', true)::BIGINT, 0)
-		- coalesce(current_setting('reserved_connections', true)::BIGINT, 0))
+		- coalesce(current_setting('reserved_connections', true)::BIGINT, 0)),
+		set_config('default_transaction_isolation', current_setting('default_transaction_isolation'), false)
 	FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)
 	WHERE pg_backend_pid()::BIGINT = $3 AND current_setting(name, true) IS NOT NULL`
 
 // session describes a new connection.
 type session struct {
-	direct       bool  // it does not go through a pooler
-	allowedConns int64 // the server's max_connections, less the reserved ones; 0 if unknown, as behind a pooler
+	direct       bool           // it does not go through a pooler
+	allowedConns int64          // the server's max_connections, less the reserved ones; 0 if unknown, as behind a pooler
+	level        pgx.TxIsoLevel // of transactions that name none; empty if unknown, as behind a pooler
 }
+
+// sessionLevel is the CustomData key of a connection's session.level.
+const sessionLevel = "cartd: isolation level"
 
 // begin applies the settings to the session of a new connection.
 func (s settings) begin(ctx context.Context, c *pgx.Conn) (found session, _ error) {
@@ -277,7 +284,7 @@ func (s settings) begin(ctx context.Context, c *pgx.Conn) (found session, _ erro
 	if err != nil {
 		return found, err
 	}
-	_, err = pgx.ForEachRow(rows, []any{nil, &found.allowedConns}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{nil, &found.allowedConns, &found.level}, func() error {
 		found.direct = true
 		return nil
 	})

@@ -144,12 +144,37 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	return err
 }
 
-// implicit is the level of a transaction without BEGIN and COMMIT.
-const implicit pgx.TxIsoLevel = "implicit"
+// The levels of transactions that can do without BEGIN and COMMIT.
+const (
+	anyLevel          pgx.TxIsoLevel = "any"
+	implicitCommitted pgx.TxIsoLevel = "implicit read committed"
+)
 
 // Read is like [Sidecar.Transact] for queries that need no common snapshot, and sends no BEGIN and COMMIT.
 func (s *Sidecar) Read(ctx context.Context, queue func(*pgx.Batch)) error {
-	return s.Transact(ctx, implicit, queue)
+	return s.Transact(ctx, anyLevel, queue)
+}
+
+// Write is like [Sidecar.Transact] at READ COMMITTED, but omits BEGIN and COMMIT if that is the session's level. The statements
+// must therefore not need a transaction block, as LOCK TABLE does.
+func (s *Sidecar) Write(ctx context.Context, queue func(*pgx.Batch)) error {
+	return s.Transact(ctx, implicitCommitted, queue)
+}
+
+// beginFor returns the statement that starts a transaction on c, or "" if the batch itself is such a transaction.
+func beginFor(c *pgx.Conn, level pgx.TxIsoLevel) string {
+	switch level {
+	case anyLevel:
+		return ""
+	case "":
+		return "BEGIN"
+	case implicitCommitted:
+		if c.PgConn().CustomData()[sessionLevel] == pgx.ReadCommitted {
+			return ""
+		}
+		level = pgx.ReadCommitted
+	}
+	return "BEGIN ISOLATION LEVEL " + string(level)
 }
 
 // timeout bounds a transaction on an open connection.
@@ -164,18 +189,15 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
 	var b pgx.Batch
-	switch level {
-	case implicit:
-	case "":
-		b.Queue("BEGIN")
-	default:
-		b.Queue("BEGIN ISOLATION LEVEL " + string(level))
+	begin := beginFor(conn.Conn(), level)
+	if begin != "" {
+		b.Queue(begin)
 	}
 	if s.pool.pooled.Load() {
 		b.Queue(setForTransaction, s.pool.settings.names, s.pool.settings.values).QueryRow(s.checkPooled)
 	}
 	queue(&b)
-	if level != implicit {
+	if begin != "" {
 		b.Queue("COMMIT")
 	}
 	err = conn.SendBatch(ctx, &b).Close()

@@ -74,7 +74,7 @@ func (n node) purchase(o ledgertest.Offer) (total cost) {
 
 func TestCostOfAPurchase(t *testing.T) {
 	n := open(t, startServer(t).URL, Options{Tracer: costTracer{}, Timeout: time.Minute})
-	for holds, want := range map[int]cost{0: {9, 53}, 1: {11, 71}, 1000: {11, 71}} {
+	for holds, want := range map[int]cost{0: {9, 45}, 1: {11, 63}, 1000: {11, 63}} {
 		n.Equal(strconv.Itoa(holds)+" holds", n.purchase(offerWithHolds(holds)), want)
 	}
 }
@@ -125,4 +125,15 @@ func TestSerializableDefaultIsIgnored(t *testing.T) {
 	n := open(t, server.URL, Options{})
 	execute(t, server.URL, "ALTER TABLE cartd_ledger_hold_counters ADD CHECK (current_setting('transaction_isolation') = 'read committed')")
 	n.purchase(offerWithHolds(1))
+}
+
+func TestReloadDoesNotChangeTheIsolationLevel(t *testing.T) {
+	server := startServer(t)
+	n := open(t, server.URL+"&pool_max_conns=1", Options{})
+	execute(t, server.URL, "ALTER TABLE cartd_ledger_hold_counters ADD CHECK (current_setting('transaction_isolation') = 'read committed')")
+	execute(t, server.URL, "ALTER SYSTEM SET default_transaction_isolation = 'repeatable read'")
+	execute(t, server.URL, "SELECT pg_reload_conf()")
+	for range 5 { // the signal reaches the session soon after
+		n.purchase(offerWithHolds(1))
+	}
 }

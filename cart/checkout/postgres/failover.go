@@ -133,9 +133,11 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
 	s = server{db: w.db, expression: incarnation}
 	for {
+		var started time.Time
 		var timelineChanged bool
-		err = w.queryRow(ctx, "SELECT "+facts+", "+incarnation+", "+unnoted+", "+settling+" FROM cartd_ledger",
-			&s.id, &s.missing, &s.serializable, &s.incarnation, &timelineChanged, &unsettled)
+		err = w.queryRow(ctx, "SELECT "+facts+", "+incarnation+", pg_postmaster_start_time(), "+unnoted+", "+settling+" FROM cartd_ledger",
+			&s.id, &s.missing, &s.serializable, &s.incarnation, &started, &timelineChanged, &unsettled)
+		s.started = started.UnixMicro()
 		if err != nil || !timelineChanged {
 			return s, unsettled, err
 		}

@@ -73,6 +73,7 @@ type server struct {
 	id          string
 	incarnation string // changes after a restart or a promotion
 	expression  string // SQL expression that yields the incarnation
+	started     int64  // of the server process, in Unix microseconds; 0 if failovers are not detected
 
 	missing      dialect.Missing
 	serializable bool // writes run under SERIALIZABLE; see needsSerializable
@@ -103,7 +104,18 @@ func (s server) transact(ctx context.Context, t sqlledger.Transaction, queue fun
 	case s.serializable:
 		return s.db.Transact(ctx, pgx.Serializable, queue)
 	}
-	return s.db.Transact(ctx, pgx.ReadCommitted, queue)
+	return s.db.Write(ctx, queue)
+}
+
+// queueGuard adds a statement that divides by zero on the wrong server. Plain SQL has no other way to abort a transaction
+// conditionally. The start time is cheaper to read than the incarnation, and a primary keeps its timeline until it restarts.
+func (s server) queueGuard(b *pgx.Batch) {
+	const sameLedger = "EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1)"
+	if s.started == 0 {
+		b.Queue("SELECT 1 / ("+sameLedger+")::INT AS same_server", s.id)
+		return
+	}
+	b.Queue("SELECT 1 / ("+sameLedger+" AND pg_postmaster_start_time() = $2)::INT AS same_server", s.id, time.UnixMicro(s.started))
 }
 
 // allowCustomPlans undoes GenericPlans for one transaction.
@@ -117,9 +129,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confir
 		return checkout.ErrNoPayments
 	}
 	err := s.transact(ctx, t, func(b *pgx.Batch) {
-		// The guard divides by zero on the wrong server. Plain SQL has no other way to abort a transaction
-		// conditionally.
-		b.Queue("SELECT 1 / count(*) AS same_server FROM cartd_ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
+		s.queueGuard(b)
 		if slices.ContainsFunc(t, readsRange) {
 			b.Queue(allowCustomPlans)
 		}

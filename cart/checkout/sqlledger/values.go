@@ -74,7 +74,10 @@ const (
 	itsAttempts = "(SELECT " + packedAttempts + " FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_checkouts.id)"
 	itsOffer    = " FROM cartd_ledger_offers WHERE cartd_ledger_offers.id = cartd_ledger_checkouts.id"
 	selectRows  = "SELECT " + rowColumns + " FROM cartd_ledger_checkouts "
-	selectRow   = selectRows + "WHERE id = @id"
+
+	// selectRow reads the offer once instead of twice. With one id, the plan of the join is two key lookups at any table size.
+	selectRow = "SELECT " + headColumns + ", goods, personal, " + itsAttempts + ", " + itsEarlierAttempts +
+		" FROM cartd_ledger_checkouts LEFT JOIN cartd_ledger_offers USING (id) WHERE id = @id"
 )
 
 // asHead converts a result row of headColumns to a checkout.Head without attempts.

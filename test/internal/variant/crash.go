@@ -48,7 +48,8 @@ func Crashing(tb testing.TB) *overlay.Overlay {
 	o.InsertAfter(runner, "private := t.Clone()", "; ctx = context.WithValue(ctx, "+crashPointKey+", crashPoint())")
 	o.InsertBefore(postgres, "err = conn.SendBatch(", "point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
 		if 0 <= point && point < b.Len() {
-			b.QueuedQueries = b.QueuedQueries[:point]
+			// The driver ends every batch with a Sync, which a crash would not send. BEGIN keeps it from committing.
+			b.QueuedQueries = append([]*pgx.QueuedQuery{{SQL: "BEGIN"}}, b.QueuedQueries[:point]...)
 			conn.SendBatch(ctx, &b).Close()
 			crash(true, "before a statement")
 		};`)
