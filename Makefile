@@ -317,7 +317,8 @@ bench-service: DURATION ?= 3s
 bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,release,zones,cold,wal (Linux, PostgreSQL, Redis for mix)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
-bench-nodes: ## compare requests to any node with requests to the owner, in ROUNDS rounds; ONLY=3,6,12 selects the regions' sizes (Linux, PostgreSQL, HAProxy)
+bench-nodes: ROUNDS = 4
+bench-nodes: ## compare requests to any node with requests to the owner, in ROUNDS (4) rounds; ONLY=3,6,12 selects the regions' sizes (Linux, PostgreSQL, HAProxy)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkNodes$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS)
 
 bench-scale: ROUNDS = 5

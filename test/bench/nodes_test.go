@@ -51,11 +51,20 @@ func measureRegion(b *testing.B, size int, res *results) {
 		}
 		res.measurements[i].values = append(res.measurements[i].values, value)
 	}
-	for range *benchRounds {
-		anyNode := current.run("roaming")
-		owner := current.run("sticky")
-		ownerBefore := previous.run("sticky")
-		anyNodeBefore := previous.run("roaming")
+	for round := range *benchRounds {
+		var anyNode, owner, ownerBefore, anyNodeBefore regionCost
+		runs := []func(){
+			func() { anyNode = current.run("roaming") },
+			func() { owner = current.run("sticky") },
+			func() { ownerBefore = previous.run("sticky") },
+			func() { anyNodeBefore = previous.run("roaming") },
+		}
+		if round%2 == 1 { // a run also pays for the cleanup after its region's previous run
+			slices.Reverse(runs)
+		}
+		for _, run := range runs {
+			run()
+		}
 		record("CPU time of a request to any node", " µs", 0, anyNode.perRequest)
 		record("of a request to the owner", " µs", 0, owner.perRequest)
 		record("any node vs. the owner", "×", 1.5, anyNode.perRequest/owner.perRequest)
