@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -53,6 +54,24 @@ func BenchmarkPlacement(b *testing.B) {
 			}
 		}
 	})
+}
+
+// BenchmarkForward measures choosing the node that serves a request, which should not depend on the region's size.
+func BenchmarkForward(b *testing.B) {
+	for _, nodes := range []int{3, 12, 48} {
+		b.Run(strconv.Itoa(nodes), func(b *testing.B) {
+			c := benchCore(b, 1, nodes-1)
+			heartbeat := appendHeader(nil, &header{wire: MaxWire, clock: uint64(time.Now().UnixMilli())})
+			for peer := 2; peer <= nodes; peer++ {
+				if err := c.Receive(uint64(peer), heartbeat); err != nil {
+					b.Fatal(err)
+				}
+			}
+			for n := 0; b.Loop(); n++ {
+				c.Forward(cartID(n), false, func(Member) bool { return true })
+			}
+		})
+	}
 }
 
 // BenchmarkSend measures the author's cost per peer of sending a 41-byte delta to two peers, including their

@@ -105,9 +105,44 @@ type clockCheck struct {
 	reference time.Duration // how far the reference clock is ahead of this node's
 }
 
-// checkClocksLocked returns a clockCheck for the current time.
+// clockRange holds the slowest and the fastest of some clocks. The zero value is empty.
+type clockRange struct{ slowest, fastest clockReading }
+
+// include widens the range to cover a reading, unless that is the zero value.
+func (r *clockRange) include(reading clockReading) {
+	if reading.at.IsZero() {
+		return
+	}
+	empty := r.slowest.at.IsZero()
+	if empty || r.slowest.ahead(reading.at, reading.clock) > 0 {
+		r.slowest = reading
+	}
+	if empty || r.fastest.ahead(reading.at, reading.clock) < 0 {
+		r.fastest = reading
+	}
+}
+
+// agrees reports whether all clocks in the range are within maxSkew of the wall clock.
+func (r *clockRange) agrees(now, wall time.Time) bool {
+	return r.slowest.ahead(now, wall) >= -maxSkew && r.fastest.ahead(now, wall) <= maxSkew
+}
+
+// narrowClockRangeLocked drops the readings that newer ones have replaced from c.clockRange.
+func (c *Core) narrowClockRangeLocked() {
+	c.clockRange = clockRange{}
+	c.clockRange.include(c.databaseClock)
+	for _, p := range c.peers {
+		c.clockRange.include(p.wallClock)
+	}
+}
+
+// checkClocksLocked returns a clockCheck for the current time. Every request calls it, so it takes constant time while all
+// clocks agree.
 func (c *Core) checkClocksLocked() clockCheck {
 	t := clockCheck{now: c.o.Now(), wall: c.o.Wall()}
+	if c.clockRange.agrees(t.now, t.wall) {
+		return t
+	}
 	all := c.knownClocksLocked(t.now, t.wall)
 	if slices.ContainsFunc(all, func(other clockView) bool { return !other.agrees(all[0]) }) {
 		t.reference = referenceClock(all).ahead
@@ -164,6 +199,7 @@ func (c *Core) compareClockLocked(with clockReading, now time.Time) {
 // skewed or has recovered. Peers use the heartbeat to check their own clocks and to decide whether to forward requests
 // to this node.
 func (c *Core) reportClockChangeLocked(now time.Time) {
+	c.narrowClockRangeLocked()
 	wall := c.o.Wall()
 	skewed := c.checkClocksLocked().selfSkewed()
 	stepped := c.reportedClock.ahead(now, wall).Abs() > maxSkew
@@ -184,6 +220,7 @@ func (c *Core) Witness(clock time.Time) {
 	defer c.mu.Unlock()
 	now := c.o.Now()
 	c.databaseClock = clockReading{clock: clock.Round(0), at: now}
+	c.clockRange.include(c.databaseClock)
 	c.compareClockLocked(c.databaseClock, now)
 }
 
@@ -196,7 +233,7 @@ func (c *Core) ClockSkew() (offset time.Duration, bad bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.checkClocksLocked()
-	others := c.clocks[1:]
+	others := c.knownClocksLocked(t.now, t.wall)[1:]
 	switch {
 	case t.selfSkewed():
 		return t.reference, true

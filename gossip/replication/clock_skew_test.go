@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/property"
 
 	"pgregory.net/rapid"
@@ -316,4 +317,26 @@ func TestClocksOfARegion(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The range is a shortcut for comparing every clock, so it must give the same result.
+func TestClockRange(t *testing.T) {
+	random := testutil.Rand(t)
+	within := func(limit time.Duration) time.Duration { return time.Duration(random.Int64N(int64(2*limit))) - limit }
+	now := time.Unix(1e9, 0)
+	for range 1000 {
+		wall := now.Add(within(maxSkew))
+		var r clockRange
+		want := true
+		for range random.IntN(4) {
+			at := now.Add(-within(time.Hour).Abs())
+			reading := clockReading{clock: at.Add(within(maxSkew)), at: at}
+			r.include(reading)
+			r.include(clockReading{})
+			want = want && reading.ahead(now, wall).Abs() <= maxSkew
+		}
+		if got := r.agrees(now, wall); got != want {
+			t.Fatalf("%+v agrees with %v: got %t, want %t", r, wall, got, want)
+		}
+	}
 }

@@ -88,6 +88,7 @@ type Core struct {
 
 	agreedClock   clockReading // this node's clock when it last agreed with another, or at startup
 	databaseClock clockReading // last reading of the database's clock
+	clockRange    clockRange   // covers the last readings of the database's and the peers' clocks
 	clocks        []clockView  // last result of knownClocksLocked
 	skewed        bool         // this node's clock was skewed at the last tick
 	reportedClock clockReading // this node's clock when it last stepped, became skewed or recovered

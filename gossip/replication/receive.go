@@ -140,6 +140,7 @@ func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 		p.clockStepped = h.clockStepped || p.wire < 2
 		p.uptimeLead = int64(min(h.uptime, maxUptime)) - p.uptime
 		if !p.remoteBridge {
+			c.clockRange.include(p.wallClock)
 			c.compareClockLocked(p.wallClock, now)
 		}
 	}
