@@ -30,8 +30,7 @@ func (s *Store) extend(ctx context.Context, mode additions.Mode) error {
 	return result.Essential
 }
 
-// AwaitingMigration names the features that wait for cartd migrate. It does not query the database, and is not part of the
-// stable API.
+// AwaitingMigration names the features that wait for cartd migrate. It does not query the database.
 func (s *Store) AwaitingMigration() []string { return s.unmigrated.Features() }
 
 // extendAtStartup makes the additions that take only a moment. labelLoop retries those that fail.

@@ -40,8 +40,6 @@ const (
 // checkouts has a pending payment or an undelivered checkout.completed event, or is open after a failed attempt. It returns
 // those carts. They can open no checkout and are not reported as abandoned. A later call completes their erasure,
 // as does [Ledger.Purge].
-//
-// The method is for package checkout. It is not part of the stable API.
 func (l *Ledger) EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error) {
 	if l.notCreated() {
 		return nil, nil

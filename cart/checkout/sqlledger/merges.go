@@ -26,7 +26,7 @@ var mergesCopy = tableCopy{
 	insertMerge + "WHERE TRUE ON CONFLICT (id) DO UPDATE SET merged_at = @now WHERE " + mergesTable + ".merged_at < @now",
 }
 
-// RecordMerge implements [privacy.Ledger]. It is not part of the stable API.
+// RecordMerge implements [privacy.Ledger].
 func (l *Ledger) RecordMerge(ctx context.Context, from, into string, now time.Time) error {
 	const isLatest = " WHERE from_customer = @from AND into_customer = @into AND merged_at = " +
 		"(SELECT max(merged_at) FROM " + mergesTable + " WHERE from_customer = @from)"
@@ -48,7 +48,7 @@ func (l *Ledger) RecordMerge(ctx context.Context, from, into string, now time.Ti
 	return nil
 }
 
-// Merges implements [privacy.Ledger]. It is not part of the stable API.
+// Merges implements [privacy.Ledger].
 func (l *Ledger) Merges(ctx context.Context, customer string) (merges []privacy.Merge, _ error) {
 	if l.notCreated() {
 		return nil, nil

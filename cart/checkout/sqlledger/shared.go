@@ -13,22 +13,21 @@ type sharedDatabase interface {
 }
 
 // SetFollower sets whether this process reads and retains the sales of all others, as it does at first. Any other process
-// retains only the checkouts that it serves, and leases only the events that the followers leave waiting. It is not part
-// of the stable API.
+// retains only the checkouts that it serves, and leases only the events that the followers leave waiting.
 func (l *Ledger) SetFollower(follower bool) {
 	if db, ok := l.db.(sharedDatabase); ok {
 		db.SetFollower(follower)
 	}
 }
 
-// Following reports whether this process is a follower and is up to date. It is not part of the stable API.
+// Following reports whether this process is a follower and is up to date.
 func (l *Ledger) Following() bool {
 	db, ok := l.db.(sharedDatabase)
 	return ok && db.Following()
 }
 
 // Recovery returns the state through which the caller of SetFollower must resume a relieved process after an outage or a
-// rollback. It is not part of the stable API.
+// rollback.
 func (l *Ledger) Recovery() *recovery.State {
 	if db, ok := l.db.(sharedDatabase); ok {
 		return db.Recovery()
@@ -37,7 +36,7 @@ func (l *Ledger) Recovery() *recovery.State {
 }
 
 // Connections returns how many connections this process may open, and how many the server allows in all. Each is 0 if it is
-// unknown. It is not part of the stable API.
+// unknown.
 func (l *Ledger) Connections() (pool, allowed int) {
 	if db, ok := l.db.(sharedDatabase); ok {
 		return db.Connections()
@@ -45,8 +44,7 @@ func (l *Ledger) Connections() (pool, allowed int) {
 	return 0, 0
 }
 
-// AwaitingMigration names the features that wait for cartd migrate. It does not query the database, and is not part of the
-// stable API.
+// AwaitingMigration names the features that wait for cartd migrate. It does not query the database.
 func (l *Ledger) AwaitingMigration() []string {
 	if db, ok := l.db.(sharedDatabase); ok {
 		return db.AwaitingMigration()
