@@ -15,6 +15,7 @@ var symbols = map[string][]string{
 	"₫": {"VND"}, "฿": {"THB"}, "₱": {"PHP"}, "₦": {"NGN"}, "円": {"JPY"}, "ZŁ": {"PLN"}, "KČ": {"CZK"}, "FT": {"HUF"},
 	"LEI": {"RON"}, "RP": {"IDR"}, "RM": {"MYR"}, "R$": {"BRL"}, "US$": {"USD"}, "CA$": {"CAD"}, "A$": {"AUD"},
 	"AU$": {"AUD"}, "NZ$": {"NZD"}, "HK$": {"HKD"}, "S$": {"SGD"}, "MX$": {"MXN"}, "NT$": {"TWD"},
+	"РУБ": {"RUB", "BYN"}, "P": {"BWP", "PHP"},
 	"¥": {"JPY", "CNY"}, "￥": {"JPY", "CNY"}, "KR": {"SEK", "NOK", "DKK", "ISK"}, "FR": {"CHF", "XAF", "XOF", "XPF"},
 	"RS": {"INR", "PKR", "LKR", "NPR", "MUR"}, "C$": {"CAD", "NIO"},
 	"$": strings.Fields("USD CAD AUD NZD MXN SGD HKD TWD ARS CLP COP UYU DOP BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD"),

@@ -10,6 +10,9 @@ import (
 type dialect struct {
 	system    *system // set if the rows' types identify a system that the headings do not
 	phpQuotes bool    // see [rows]
+
+	availableIsStock bool // the availability column has counts, so 1 is one unit instead of "yes"
+	signs            bool // the availability column has a plus sign, so a dash is "no" instead of a placeholder
 }
 
 // typeColumn collects evidence that a column holds a system's row types. The heading alone does not show that: under

@@ -5,9 +5,12 @@
 // determine the meaning of each column (layout.go). Missing and doubtful columns are reported (header.go).
 // If the headings are too few to identify the system, the types of the rows may do so (dialect.go).
 //
-// Each row is completed from the rows that it belongs to (variants.go). If it is for sale (status.go), it becomes a
-// catalog entry (offer.go) with a price (money.go), an optional sale (sale.go), texts (text.go) and a quantity rule
-// (stock.go). Errors, called faults, and warnings go into the [Report].
+// Rows that are not products are skipped (nonproduct.go). Each other row is completed from the rows that it belongs to
+// (variants.go). If it is for sale (status.go), it becomes a catalog entry (offer.go) with a price (money.go), an optional
+// sale (sale.go), texts (text.go) and a quantity rule (stock.go) from counts (count.go) and flags (flag.go).
+//
+// Errors, called faults, and warnings go into the [Report]. A mistake that concerns one product only keeps that product
+// from being sold. A fault rejects the file, and is for damage and for values that could be misread.
 //
 // Text is streamed, so only the catalog stays in memory. If a later row changes the interpretation of an earlier one,
 // for example by revealing the decimal separator or by sharing its SKU, the file is read again.

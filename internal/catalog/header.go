@@ -36,6 +36,10 @@ func (r *reader) useLayout(l layout, first []string) bool {
 			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or use %s`,
 				all, r.Columns.flagWith(r.proposal(title)))
 		}
+		if r.dialect.availableIsStock {
+			r.note("the column %q has numbers other than 0 and 1, so it is read as stock; confirm that with %s, or use %s if they are not units",
+				shortened(l.headings[stock]), r.Columns.flagWith(assignment("stock", l.headings[stock])), assignment("availability", l.headings[stock]))
+		}
 		r.warnOfIgnored(r.warnOfStandIns())
 		return true
 	}

@@ -81,6 +81,10 @@ func layoutOf(all []string, o *Options) layout {
 	if l.system.bind != nil {
 		l.system.bind(&l)
 	}
+	if o.dialect.availableIsStock && l.has(available) && !l.has(stock) {
+		l.use(stock, l.columns[available])
+		l.headings[available] = ""
+	}
 	l.pairSales(sales)
 	if !l.has(salePrice) && !l.has(discount) && !l.has(discountPercent) {
 		l.headings[onSale] = "" // it may mean "for sale"

@@ -1,9 +1,6 @@
 package catalog
 
 import (
-	"strconv"
-	"strings"
-
 	"cartd/cart/rules"
 	"cartd/internal/base/phrase"
 )
@@ -21,15 +18,15 @@ func (r *reader) readSalesLimit() *int64 {
 		r.tally(salesLimit, "the sales limit is ignored, so the product is sold without one; set --products-stock to apply it")
 		return nil
 	}
-	n, ok := r.readCount(salesLimit)
-	if !ok {
+	c, limits := r.readCount(salesLimit)
+	if !limits || c.ambiguous {
 		return nil
 	}
-	if _, fraction, found := strings.Cut(strings.ReplaceAll(r.cell(salesLimit), ",", "."), "."); found && strings.Trim(fraction, "0") != "" {
-		r.fault(salesLimit, "this is not a whole number of units; enter one such as 1200, or leave the cell empty for no limit")
+	if c.fraction {
+		r.fault(salesLimit, "this is not a whole number of units; "+enterCount)
 		return nil
 	}
-	return &n
+	return new(c.units)
 }
 
 // firstLimit is the first sales limit that a SKU has in the file.
@@ -65,11 +62,8 @@ func (r *reader) noteWithdrawnLimit(it *item) {
 	if !r.Stock || r.counting || r.cell(salesLimit) == "" {
 		return
 	}
-	limit := int64(-1)
-	if m := count.FindStringSubmatch(r.cell(salesLimit)); m != nil {
-		limit, _ = strconv.ParseInt(m[1], 10, 64) // it has at most 15 digits
-	}
-	if limit < 0 {
+	limit, ok := r.countIn(salesLimit)
+	if !ok || limit.ambiguous {
 		r.tally(salesLimit, "this is not a number of units, so a back end can sell this withdrawn product without a limit; enter one such as 1200")
 		return
 	}
@@ -79,7 +73,7 @@ func (r *reader) noteWithdrawnLimit(it *item) {
 			code = r.deriveSKU(it)
 		}
 		if rules.IdentifierViolation(code, rules.MaxSKU) == "" {
-			r.withdrawnLimits.LimitSales(code, limit)
+			r.withdrawnLimits.LimitSales(code, limit.units)
 		}
 	}
 }

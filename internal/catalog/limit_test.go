@@ -25,7 +25,7 @@ func TestInvalidSalesLimit(t *testing.T) {
 	for file, want := range map[string]string{
 		header + "A,1,EUR,-1\n":                        "not a number of units",
 		header + "A,1,EUR,ten\n":                       "not a number of units",
-		header + "A,1,EUR,1.000\n":                     "not a number of units",
+		header + "A,1,EUR,1.000\n":                     "ambiguous",
 		header + "A,1,EUR,2.5\n":                       "not a whole number",
 		header + "A,1,EUR,7\nA,2,USD,8\n":              `row 3, column "sales_limit", value "8": the SKU has the sales limit 7 in row 2`,
 		header + "A,1,EUR,7\nA,1,EUR,\n":               "the SKU has the sales limit 7 in row 2",

@@ -98,8 +98,10 @@ func (r *reader) readNumber(f field, number, currency string) (d decimal, ok boo
 	case shown == comma:
 		return byComma, true
 	case decimals == 0: // a currency without minor units, such as yen, is never written with three decimals
+		r.assumeSeparator(large == byPoint)
 		return large, true
 	case decimals == 3 && small == byPoint && currency != "IQD": // Iraqi prices are in thousands, and omit the minor unit
+		r.assumeSeparator(small == byPoint)
 		return small, true
 	}
 	r.fault(f, "the price is ambiguous: it could be %s or the decimal %s.%s, and the other prices do not show which; enter %[1]s, or use two or four decimal places",
@@ -133,6 +135,17 @@ func (r *reader) readScientific(f field, number string, decimals int) (d decimal
 func (r *reader) noteSeparator(f field, sign separators) {
 	r.revised = r.revised || r.relied && r.separators[f]&sign == 0
 	r.separators[f] |= sign
+}
+
+// assumeSeparator records that a price's currency implies the point, or else the comma, as the decimal separator. That
+// applies to counts, but not to prices in other currencies.
+func (r *reader) assumeSeparator(isPoint bool) {
+	sign := comma
+	if isPoint {
+		sign = point
+	}
+	r.revised = r.revised || r.countRelied && r.assumed&sign == 0
+	r.assumed |= sign
 }
 
 // isZero reports whether a trimmed cell is empty or the number 0.

@@ -16,31 +16,85 @@ func (r *reader) cell(f field) string {
 }
 
 // addProduct adds a product to the catalog with the prices of the current row.
-func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
-	code = r.readSKU(code)
-	if code == "" && r.DeriveSKU {
-		code = r.deriveSKU(it)
-	}
-	if code == "" {
-		or := ""
-		if !r.DeriveSKU && r.layout.derivable {
-			or, r.underived = orDerive, true
-		}
-		r.reportMissing(sku, it, "a SKU", or)
+func (r *reader) addProduct(written string, it *item, q rules.QuantityRule) {
+	code, ok := r.chooseSKU(written, it)
+	if !ok {
 		return
 	}
 	r.checkSalesLimit(code, q.SalesLimit)
-	priced := false
+	if it.unreadable {
+		r.report.NotSold++
+		return
+	}
+	var priced, inWords bool
 	for _, c := range r.layout.prices {
 		r.selectPrice(c)
-		if r.cell(price) != "" {
+		switch cell := r.cell(price); {
+		case cell == "":
+		case r.MinorUnits || isAmount(cell):
 			priced = true
 			r.addPrice(code, it, q)
+		default:
+			inWords = true
+			where := ""
+			if len(r.layout.prices) > 1 {
+				where = " in this currency"
+			}
+			r.skip(price, "this is not a price, so the product is not sold%s; enter an amount such as 38.00", where)
 		}
 	}
-	if !priced {
+	switch {
+	case priced:
+	case inWords:
+		r.report.NotSold++
+	default:
 		r.reportMissing(price, it, "a price", "")
 	}
+}
+
+// chooseSKU returns the written SKU, or a derived one if that is missing or invalid. It reports a product that has neither.
+func (r *reader) chooseSKU(written string, it *item) (code string, ok bool) {
+	code = r.readSKU(written)
+	if r.cell(title) == "" && namesTotal(cleanSKU(code)) {
+		const text = "this looks like a row of totals; remove it, or give the product a title"
+		if !r.MinorUnits {
+			r.skip(sku, text)
+			return "", false
+		}
+		r.warn(sku, text)
+	}
+	violation := ""
+	if code != "" && !r.MinorUnits {
+		violation = rules.IdentifierViolation(code, rules.MaxSKU)
+	}
+	if code != "" && violation == "" {
+		return code, true
+	}
+	or := ""
+	if r.DeriveSKU {
+		code = r.deriveSKU(it)
+		if code != "" {
+			if violation != "" {
+				r.warn(sku, "the SKU %s, so the product is sold as %q; "+useValidSKU, violation, code, rules.MaxSKU)
+			}
+			return code, true
+		}
+	} else if r.layout.derivable {
+		or, r.underived = orDerive, true
+	}
+	if violation == "" {
+		r.reportMissing(sku, it, "a SKU", or)
+		return "", false
+	}
+	r.report.NotSold++
+	r.skip(sku, "the SKU %s, so the product is not sold; "+useValidSKU+"%s", violation, rules.MaxSKU, or)
+	return "", false
+}
+
+const useValidSKU = "use a unique SKU of at most %d visible characters"
+
+func namesTotal(code string) bool {
+	return strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")
 }
 
 // selectPrice makes c the column of the price and sale price fields.
@@ -76,7 +130,7 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 	if !r.mergeShared(&o, it) {
 		return
 	}
-	o.title, o.image = r.readTitle(o.title), r.readImage(o.image)
+	o.title, o.image = r.readTitle(o.title), withScheme(o.image)
 	if !r.put(&o) {
 		return
 	}
@@ -98,8 +152,8 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 	}
 }
 
-// put adds o to the catalog, or records a fault and returns false. A shop system's product is sold without its image or
-// title if the catalog cannot hold them, because the shop cannot correct how they are exported.
+// put adds o to the catalog, or reports why it cannot and returns false. A product is sold without an invalid image. It is
+// sold without an invalid title only in an export, because in a spreadsheet that title may have swallowed other rows.
 func (r *reader) put(o *offer) bool {
 	regular := o.regular
 	name := o.title
@@ -119,7 +173,7 @@ func (r *reader) put(o *offer) bool {
 	switch strict := r.layout.system.strict; {
 	case !ok:
 		r.fault(none, "%v", err)
-	case e.Pointer == "/image_url" && !strict:
+	case e.Pointer == "/image_url" && !(strict && r.MinorUnits):
 		r.tally(r.imageField(), "the image is not a valid http or https URL, so it is left out; use a URL such as https://shop.example/mug.png")
 		o.image = ""
 		return r.put(o)
@@ -130,22 +184,23 @@ func (r *reader) put(o *offer) bool {
 		o.title = ""
 		return r.put(o)
 	case e.Pointer == "/title":
-		r.fault(title, "%s; use at most %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
+		r.report.NotSold++
+		r.skip(title, "%s, so the product is not sold; use at most %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
 	default:
-		r.fault(sku, "%s; use a unique SKU of at most %d visible characters", e.Detail, rules.MaxSKU)
+		r.fault(sku, "%s; "+useValidSKU, e.Detail, rules.MaxSKU)
 	}
 	return false
 }
 
-// reportMissing reports a row without a required value. That is a fault in a spreadsheet or a Google feed, but only a
-// warning in the export of a shop system, because those systems allow such products. or is another remedy, or empty.
+// reportMissing reports a row without a required value. That is a mistake in a spreadsheet or a Google feed, whereas shop
+// systems allow such products. or is another remedy, or empty.
 func (r *reader) reportMissing(f field, it *item, what, or string) {
 	s := r.layout.system
+	r.report.NotSold++
 	if s.strict {
-		r.fault(f, "the product needs %s; enter one, or remove the row%s", what, or)
+		r.skip(f, "the product needs %s to be sold; enter one, or remove the row%s", what, or)
 		return
 	}
-	r.report.NotSold++
 	r.noteWithdrawal(f)
 	if s.name != table.name {
 		what += " in " + s.name
@@ -160,14 +215,10 @@ func (r *reader) imageField() field {
 	return image
 }
 
-func (r *reader) readImage(url string) string {
-	switch {
-	case strings.HasPrefix(url, "//"):
+// withScheme completes a URL that starts with its host, as shop systems write them.
+func withScheme(url string) string {
+	if strings.HasPrefix(url, "//") {
 		return "https:" + url
-	case strings.HasPrefix(url, "/") && r.layout.system.strict:
-		r.fault(r.imageField(), "the image is a relative path, as Magento exports it, not a URL; prefix it with the address of the shop's images, "+
-			"such as https://shop.example/media/catalog/product, or remove the column")
-		return ""
 	}
 	return url
 }

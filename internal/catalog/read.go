@@ -114,7 +114,9 @@ func (n *lineCounter) Write(b []byte) (int, error) {
 // all of it.
 type crossRowState struct {
 	separators    [fields]separators   // the decimal separators seen in each column
-	relied        bool                 // an ambiguous price was parsed or rejected based on separators
+	assumed       separators           // those that only a price's currency has implied, as in ¥1,200
+	relied        bool                 // an ambiguous number was parsed or rejected based on separators
+	countRelied   bool                 // the same for a count, which also depends on assumed
 	dateOrders    dateOrders           // the orders of day and month that dates have shown
 	createdOrders dateOrders           // the same for creation dates, which count only if dateOrders is empty
 	undated       bool                 // an ambiguous date was parsed or rejected based on dateOrders
@@ -142,6 +144,9 @@ type reader struct {
 	group     string         // the name of the latest product, to which following rows may belong
 	notes     []Message
 	tallies   []tally
+
+	skipped     []Message // about products that are not sold because of a mistake
+	moreSkipped int
 
 	salesLimits     map[string]firstLimit // by canonical SKU
 	withdrawnLimits rules.Catalogue       // has no prices
@@ -243,6 +248,7 @@ func (r *reader) finish() {
 	if r.Columns.sheet != "" && rep.FileType != "XLSX" {
 		r.note("the file is not a workbook, so the sheet in --products-columns is ignored")
 	}
+	r.collectSkipped()
 	if rep.Prices == 0 && len(rep.Faults) == 0 {
 		or := ""
 		if r.underived {

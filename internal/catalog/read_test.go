@@ -189,8 +189,10 @@ func TestWarnings(t *testing.T) {
 }
 
 func TestStatusAsNumber(t *testing.T) {
-	for _, no := range []string{"0.0", "-1.0", "2,00", "−1", "(1)", "1-", "-1.0E+00"} {
-		wantProducts(t, "sku;title;price;published\nA;a;1;1.0\nB;b;1;"+no+"\n", inEuros, "A|1.00 EUR|a", "")
+	const start = "sku;title;price;published\nA;a;1;1.0\nB;b;1;"
+	wantProducts(t, start+"0.0\n", inEuros, "A|1.00 EUR|a", "")
+	for _, code := range []string{"-1.0", "2,00", "−1", "(1)", "1-", "-1.0E+00"} {
+		wantProducts(t, start+code+"\n", inEuros, "A|1.00 EUR|a", "a shop system's code")
 	}
 }
 
@@ -202,7 +204,6 @@ func TestFaults(t *testing.T) {
 		{"List\nsku;cost\n", `row 2: there is no "price" column in "sku, cost"`},
 		{"sku,price,Price\n", "twice"},
 		{"ID;Name;Reference #;Price tax excluded\n", "net prices"},
-		{"sku,name,price,base_image\nA,a,1,/a/b.jpg\n", "Magento"},
 		{"sku,price,notes\nA,9,50,\n", "split a price"},
 		{"sku,price,title\nA,9,red, big\n", "4 cells, but the header has 3"},
 		{own + "A,a,1\n", "3 of the header's 5"},
@@ -213,7 +214,6 @@ func TestFaults(t *testing.T) {
 		{own + " ,a,1,,\n", "needs a SKU"},
 		{own + "A,a,,,\n", "needs a price"},
 		{own + "A,\x1b,1,,\n", `"title", value "\x1b": the title contains the control character`},
-		{own + "A,a,1,,a.png\n", `"image_url", value "a.png"`},
 		{own + strings.Repeat(",", maxCells), "32768 cells"},
 		{own + strings.Repeat("A,a,x,,\n", 23), "\np.csv: and 3 more"},
 	} {

@@ -159,6 +159,28 @@ func (r *reader) warn(f field, format string, args ...any) {
 	r.addMessage(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
 }
 
+// skip reports a mistake that keeps only the current row's product from being sold. With MinorUnits it is a fault, because
+// --catalog accepts a file that has lost most of its products.
+func (r *reader) skip(f field, format string, args ...any) {
+	if r.MinorUnits {
+		r.fault(f, format, args...)
+	} else {
+		r.addMessage(&r.skipped, &r.moreSkipped, f, format, args...)
+	}
+}
+
+// collectSkipped adds the messages of skip to the warnings or, if they explain why nothing is for sale, to the faults.
+func (r *reader) collectSkipped() {
+	rep := r.report
+	if rep.Prices == 0 && len(rep.Faults) == 0 {
+		rep.Faults = append(rep.Faults, r.skipped...)
+		rep.MoreFaults += r.moreSkipped
+		return
+	}
+	rep.Warnings = slices.Insert(rep.Warnings, 0, r.skipped...)
+	rep.MoreWarnings += r.moreSkipped
+}
+
 // note records a warning about the file as a whole. Notes come first, so that warnings about rows cannot displace them.
 func (r *reader) note(format string, args ...any) {
 	if len(r.notes) == maxNotes {
@@ -207,7 +229,9 @@ func (r *reader) suspect(f field, format string, args ...any) {
 }
 
 func (r *reader) addMessage(messages *[]Message, more *int, f field, format string, args ...any) {
-	if len(*messages) == maxMessages {
+	// The first message about a column is always listed, so that messages about another cannot hide it.
+	sameColumn := func(m Message) bool { return f == none || m.Column == r.layout.headings[f] }
+	if len(*messages) >= maxMessages && slices.ContainsFunc(*messages, sameColumn) {
 		*more++
 		return
 	}

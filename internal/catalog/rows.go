@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -160,11 +161,19 @@ func (s *rows) isStandard() bool {
 // filled returns the number of cells in the row, ignoring trailing blank ones.
 func (s *rows) filled() int {
 	n := len(s.cells)
-	for n > 0 && len(bytes.TrimFunc(s.cells[n-1], isInvisible)) == 0 {
+	for n > 0 && isBlank(s.cells[n-1]) {
 		n--
 	}
 	return n
 }
+
+// hasOneValue reports whether exactly one cell of the row is not blank.
+func (s *rows) hasOneValue() bool {
+	first := slices.IndexFunc(s.cells, func(cell []byte) bool { return !isBlank(cell) })
+	return first >= 0 && first == s.filled()-1
+}
+
+func isBlank(cell []byte) bool { return len(bytes.TrimFunc(cell, isInvisible)) == 0 }
 
 // trimmed returns a copy of the row's cells without surrounding spaces.
 func (s *rows) trimmed() []string {

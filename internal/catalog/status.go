@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -35,7 +34,13 @@ func (r *reader) withdrawn() bool {
 		}
 		switch {
 		case word == "", among(word, "active publish published enabled unlisted visible"), among(word, s.sold):
-		case among(word, "draft archived inactive disabled private pending unpublished discontinued trash -1 2"), among(word, s.notSold),
+		case among(word, "-1 2"): // WooCommerce's draft and Magento's disabled
+			if s.name == table.name { // it may be an export whose other columns were removed
+				r.tally(f, "this is read as a shop system's code for a withdrawn product, so it is not sold; use active, draft or archived")
+			}
+			r.noteWithdrawal(f)
+			return true
+		case among(word, "draft archived inactive disabled private pending unpublished discontinued trash"), among(word, s.notSold),
 			f == visible && among(word, "hidden unavailable"):
 			r.noteWithdrawal(f)
 			return true
@@ -77,33 +82,4 @@ func (r *reader) explainWithdrawals() string {
 		return "export active products"
 	}
 	return strings.Join(causes, "; ") + "; change those values or export other products"
-}
-
-var smallNumber = regexp.MustCompile(`^([-−(]?)(\d)(?:[.,]0+)?(?:[Ee]\+00)?([-)]?)$`)
-
-// plainNumber returns "1" for 1.0, and "-1" for −1 or (1), as spreadsheets may save them. Other text is unchanged.
-func plainNumber(text string) string {
-	isWord := text != "" && 'a' <= text[0] && text[0] <= 'z'
-	if len(text) < 2 || isWord { // the common cases
-		return text
-	}
-	switch m := smallNumber.FindStringSubmatch(text); {
-	case m == nil:
-		return text
-	case m[1] != "" || m[3] != "":
-		return "-" + m[2]
-	default:
-		return m[2]
-	}
-}
-
-// truth parses a lowercase yes or no. Spreadsheets translate TRUE and FALSE.
-func truth(word string) (yes, ok bool) {
-	switch word {
-	case "1", "true", "yes", "y", "wahr", "vrai", "verdadero", "vero", "waar", "verdadeiro", "ja", "oui", "sí", "sì", "si", "sim":
-		return true, true
-	case "0", "false", "no", "n", "falsch", "faux", "falso", "onwaar", "nein", "non", "nee", "não":
-		return false, true
-	}
-	return false, false
 }

@@ -3,7 +3,7 @@ package catalog
 import (
 	"regexp"
 	"slices"
-	"strconv"
+	"strings"
 
 	"cartd/cart/rules"
 )
@@ -17,7 +17,7 @@ func (l *layout) hasStock() bool {
 func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	q.SalesLimit = r.readSalesLimit()
 	if !r.Stock {
-		if yes, ok := flagOf(r.cell(available)); ok && !yes {
+		if yes, ok := r.flagIn(available); ok && !yes {
 			r.tally(available, "the product is marked as unavailable, but is sold because stock is ignored; set --products-stock to apply it")
 		}
 		return q
@@ -37,14 +37,16 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 		limit(1)
 	}
 	// Magento writes 0 for no maximum.
-	n, ok := r.readCount(maxQuantity)
-	unlimited := ok && n <= 0 && fold(r.layout.headings[maxQuantity]) == "maxcartqty"
-	if ok && !unlimited {
-		limit(n)
+	most, limits := r.readCount(maxQuantity)
+	unlimited := limits && most.units == 0 && fold(r.layout.headings[maxQuantity]) == "maxcartqty"
+	if limits && !unlimited {
+		limit(most.units)
 	}
-	q.Min, _ = r.readCount(minQuantity)
+	least, _ := r.readCount(minQuantity)
+	q.Min = least.units
 	if !r.saysNo(stepEnabled) {
-		q.Step, _ = r.readCount(quantityStep)
+		step, _ := r.readCount(quantityStep)
+		q.Step = step.units
 	}
 	return q
 }
@@ -54,74 +56,56 @@ func (r *reader) readStock() *int64 {
 	if !r.Stock {
 		return nil
 	}
+	s, cell := r.layout.system, r.cell(stock)
 	untracked := r.layout.has(tracker) && (r.cell(tracker) == "" || fold(r.cell(tracker)) == "none")
-	switch word := fold(r.cell(stock)); {
-	case among(word, "parent no unlimited instock"): // the systems' words for no limit of its own
-		return nil
+	switch {
 	case untracked:
 		return nil
 	case r.saysNo(managed) && !r.saysYes(managedByDefault):
 		return nil
 	case r.saysYes(backorders):
 		return nil
-	case word == "outofstock":
-		return new(int64(0))
+	case !strings.ContainsFunc(cell, isDigit):
+		if among(fold(cell), s.untracked) {
+			return nil
+		}
+		if r.sharesStock() && r.referencedParent() != noParent {
+			return nil // groupByReference applies the parent's
+		}
+		if yes, ok := flagOf(cell); yes {
+			return nil
+		} else if ok {
+			return new(int64(0))
+		}
 	}
-	if n, ok := r.readCount(stock); ok {
-		return &n
+	if c, limits := r.readCount(stock); limits {
+		return new(c.units)
 	}
 	return nil
 }
 
-// count matches a number of units. It rejects three decimal places, which could be a group of thousands.
-var count = regexp.MustCompile(`^'?(-?\d{1,15})(?:[.,](?:\d{1,2}|\d{4,}))?$`)
+// sharesStock reports whether the current row is a WooCommerce variation that draws on its product's stock.
+func (r *reader) sharesStock() bool {
+	return r.layout.system.grouping == byReference && fold(r.cell(stock)) == "parent"
+}
 
-// readCount returns the whole units in field f of the current row, and false if the cell is empty or invalid. Oversold
-// stock, which shop systems export as negative, is 0.
-func (r *reader) readCount(f field) (int64, bool) {
-	if r.cell(f) == "" {
-		return 0, false
+// noteAvailability records what the current row shows about the availability column as a whole.
+func (r *reader) noteAvailability() {
+	cell := r.cell(available)
+	if cell == "+" {
+		r.dialect.signs = true
 	}
-	if m := count.FindStringSubmatch(r.cell(f)); m != nil {
-		n, err := strconv.ParseInt(m[1], 10, 64)
-		signAllowed := n >= 0 || f == stock
-		if err == nil && signAllowed {
-			return max(n, 0), true
-		}
+	mayHoldStock := r.Stock && !r.layout.has(stock) && !r.Columns.has(available)
+	if !mayHoldStock || !strings.ContainsFunc(cell, isDigit) {
+		return
 	}
-	r.fault(f, "this is not a number of units; enter one such as 1200, or leave the cell empty for no limit")
-	return 0, false
-}
-
-// saysYes reports whether field f of the current row is explicitly true.
-func (r *reader) saysYes(f field) bool {
-	yes, ok := r.readFlag(f)
-	return ok && yes
-}
-
-// saysNo reports whether field f of the current row is explicitly false.
-func (r *reader) saysNo(f field) bool {
-	yes, ok := r.readFlag(f)
-	return ok && !yes
-}
-
-// readFlag returns the truth value in field f of the current row, if it has one. It warns about an unknown value.
-func (r *reader) readFlag(f field) (yes, ok bool) {
-	yes, ok = flagOf(r.cells[f])
-	if !ok && fold(r.cells[f]) != "" {
-		r.warn(f, "unknown value, so it is ignored; use yes or no, or rename the column")
+	if _, isFlag := flagOf(cell); isFlag {
+		return
 	}
-	return yes, ok
-}
-
-func flagOf(cell string) (yes, ok bool) {
-	switch word := fold(plainNumber(cell)); word {
-	case "instock", "available", "limitedavailability", "preorder", "backorder", "onbackorder", // availability
-		"continue", "notify", "2": // backorders in Shopify, WooCommerce and Magento
-		return true, true
-	case "outofstock", "soldout", "unavailable", "discontinued", "deny":
-		return false, true
-	default:
-		return truth(word)
+	if _, isCount := parseCount(cell, 0); isCount || roughCount.MatchString(cell) {
+		r.dialect.availableIsStock = true
 	}
 }
+
+// roughCount matches a cell that is about units, although it is no plain count. "2 weeks" is not.
+var roughCount = regexp.MustCompile(`(?i)^([<>~] ?\d+|\d+ ?(\+|(pcs?|pieces?|units?|items?|left|in stock)\.?))$`)

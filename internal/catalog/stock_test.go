@@ -73,7 +73,7 @@ func TestStock(t *testing.T) {
 }
 
 func TestInvalidStock(t *testing.T) {
-	for _, cells := range []string{"many;", "1.200;", "1,200;", "1e3;", ";-1"} {
+	for _, cells := range []string{"many;", "1e3;", ";-1"} {
 		file := "sku;title;price;stock;min_quantity\nA;a;1;" + cells + "\n"
 		wantError(t, file, withStock, "not a number of units")
 		wantProducts(t, file, inEuros, "A|1.00 EUR|a", "")

@@ -27,11 +27,12 @@ type system struct {
 	grouping grouping
 	inherits []field // cells that a variant takes from its product if its own are empty
 
-	strict      bool           // an incomplete product is a fault, because the system would not have exported it
+	strict      bool           // an incomplete or invalid product is the shop's mistake, not a habit of the system
 	bareRows    bool           // a row with neither SKU nor price only adds details to a product
 	zeroSale    zeroSale       // the meaning of a sale price of 0
 	sold        string         // further status values of a product that is for sale
 	notSold     string         // further status values of a product that is not
+	untracked   string         // stock values of a product whose stock is not tracked
 	soleOptions []string       // option values that mark the only variant of a product
 	optionValue *regexp.Regexp // if set, its first group finds the values in an option cell
 	imageBreaks []string       // separators of the images in one cell

@@ -243,7 +243,7 @@ func TestPriceColumnPerCurrency(t *testing.T) {
 		"A|9.50 EUR|a; A|10.00 USD|a; B|3.250 KWD|b", "")
 	wantProducts(t, "sku,title,price,currency,Price USD\nA,a,9,GBP,11\n", inEuros, "A|9.00 GBP|a; A|11.00 USD|a", "")
 	wantProducts(t, "sku,title,Price EUR,Price USD,Sale price\nA,a,9,11,5\n", inEuros, "A|9.00 EUR|a; A|11.00 USD|a", `"Sale price" is ignored`)
-	wantError(t, "sku,title,Price EUR,Price USD\nA,a,9,x\n", inEuros, `column "Price USD", value "x"`)
+	wantError(t, "sku,title,Price EUR,Price USD\nA,a,9,9x\n", inEuros, `column "Price USD", value "9x"`)
 	wantError(t, "sku,title,Price EUR,Price USD\nA,a,,\n", inEuros, "needs a price")
 	wantError(t, "sku,title,Price EUR,Price (€)\n", inEuros, "twice")
 }

@@ -230,6 +230,7 @@ var square = &system{
 	headings:    headings{id: "token", visible: "squareonlineitemvisibility", sellable: "sellable"},
 	harmless:    regexp.MustCompile(`enabled$|^enabled|^stockalert|^modifierset|^tax`),
 	sold:        "hidden unindexed",
+	untracked:   "no",
 	soleOptions: []string{"Regular"},
 	bind:        bindSquareStock,
 	adjust:      adjustSquare,

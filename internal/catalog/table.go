@@ -77,7 +77,8 @@ func (r *reader) readTable(text io.Reader, h header) error {
 	s := newRows(text, h.separator)
 	s.phpQuotes = r.dialect.phpQuotes
 	afterEscape := false // the previous row ended in a backslash and a quote, so this one may be its remainder
-	for !r.full && !r.typesAreConclusive() && s.Scan() {
+	dialect := r.dialect
+	for !r.full && r.dialect == dialect && !r.typesAreConclusive() && s.Scan() {
 		if s.row <= h.row {
 			continue
 		}
@@ -114,18 +115,24 @@ func (r *reader) readTable(text io.Reader, h header) error {
 	return s.Err()
 }
 
-// checkShape reports whether the cells of a row line up with the header. It records a fault if they do not.
+// checkShape reports whether the cells of a row line up with the header. It records a fault if they do not,
+// unless the row is only a note.
 func (r *reader) checkShape(s *rows, h *header) bool {
-	switch n := len(s.cells); {
+	n := len(s.cells)
+	tooShort := n <= max(h.columns[sku], h.columns[price], h.columns[currency])
+	tooLong := s.filled() > len(h.all)
+	switch {
 	case s.unclosed:
 		r.fault(none, "a quote is not closed in %q; close it, or upload the file again if it was cut off", shortened(s.Text()))
 	case !s.ended && n < h.named:
 		r.fault(none, "the file is cut off in its last line, %q, after %d of %d cells; upload it again", shortened(s.Text()), n, h.named)
-	case n <= max(h.columns[sku], h.columns[price], h.columns[currency]):
+	case (tooShort || tooLong) && !r.MinorUnits && s.hasOneValue():
+		r.skipNote()
+	case tooShort:
 		r.fault(none, "the row %q has only %d of the header's %d cells; complete the row, or remove it", shortened(s.Text()), n, h.named)
 	case slices.ContainsFunc(h.prices, func(c priceColumn) bool { return splitsPrice(s, h, c.column) || splitsPrice(s, h, c.sale) }):
 		r.fault(none, `a comma seems to split a price in %q; put the price in quotes, as in "38,50"`, shortened(s.Text()))
-	case s.filled() > len(h.all):
+	case tooLong:
 		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q",
 			shortened(s.Text()), n, len(h.all), h.separator)
 	default:

@@ -37,7 +37,6 @@ func (r *reader) readSKU(written string) string {
 	const asText = "format the column as text, enter or import the SKUs again, and export again"
 	code := cleanSKU(written)
 	longNumberInSheet := len(code) > 15 && r.report.Sheet != "" && !strings.ContainsFunc(code, notDigit)
-	namesTotal := strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")
 	switch {
 	case len(code) > 1 && strings.IndexByte(".,Ee", code[1]) >= 0 && scientific.MatchString(code):
 		r.suspect(sku, "a spreadsheet converted this SKU to a number and lost digits; "+asText)
@@ -47,8 +46,6 @@ func (r *reader) readSKU(written string) string {
 		r.warn(sku, "a spreadsheet keeps 15 digits of a number, so this SKU may have lost its last ones; "+asText)
 	case r.noteOf(sku).Label != "":
 		r.tally(sku, "the cell's format shows text beside this number, which is not part of the SKU; to include it, "+asText)
-	case r.cell(title) == "" && namesTotal:
-		r.suspect(sku, "this looks like a row of totals; remove it, or give the product a title")
 	case repairMojibake(code) != code:
 		r.warn(sku, "the SKU looks garbled by a wrong encoding; change it to %q, and open and save the file as UTF-8",
 			shortened(repairMojibake(code)))

@@ -20,6 +20,7 @@ type item struct {
 	withdrawn         bool
 	stock             *int64 // nil if it is unlimited
 	soldSingly        bool
+	unreadable        bool // a count is unreadable, so the product is not sold
 
 	product  *parent // set only for a variantRow
 	ownPrice bool    // the variantRow has a price that differs from its product's
@@ -67,6 +68,10 @@ func (r *reader) processRow() {
 	if r.sheetNotes.LackResults() && !r.checkFormulas(role, it.withdrawn) {
 		return
 	}
+	if !r.hasAmount() && r.skipNonProduct() {
+		return
+	}
+	r.noteAvailability()
 	it.stock = r.readStock()
 	it.soldSingly = r.Stock && r.saysYes(soldSingly)
 	if role != leadRow { // its option cells list the values of all variants
@@ -166,7 +171,7 @@ func (r *reader) groupByReference(it *item, role role) bool {
 	it.image = cmp.Or(it.image, of.image)
 	it.withdrawn = it.withdrawn || of.withdrawn
 	it.soldSingly = it.soldSingly || of.soldSingly
-	if fold(r.cell(stock)) == "parent" {
+	if r.sharesStock() {
 		it.stock = of.stock
 	}
 	return true
