@@ -55,6 +55,7 @@ func TestSystemsWordsStayInTheirExports(t *testing.T) {
 	wantQuantities(t, withColumn("qty;allow_backorders", "0;2"), withStock, "A", "")
 	wantQuantities(t, withColumn("stock;backorders", "0;2", "0;notify", "0;1"), withStock, "A sold out; B; C", `column "backorders", value "2"`)
 	wantQuantities(t, withColumn("availability", "notify"), withStock, "A", `value "notify"`)
+	wantQuantities(t, withColumn("stock;Inventory tracker", "3;no", "3;none"), withStock, "A at most 3; B", `column "Inventory tracker", value "no"`)
 	wantQuantities(t, withColumn("status", "1", "2"), Options{Currency: "EUR"}, "A", "a shop system's code")
 }
 

@@ -25,6 +25,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("sep=;\nHandle;SKU;Title;Price;Sale price;Sale until\nh;=\"1\";\"a\nb\";1.299,00 €;1.000;2030-01-01\n")
 	f.Add("<rss><item><g:id>A</g:id><g:price>1 USD</g:price></item></rss>")
 	f.Add("sku,price,stock,in stock,min quantity\nA,1,-2,yes,6.00\n\n")
+	f.Add("sku;price;available;sales_limit\nKitchen\nA;1,5;+;1.200\nSKU;Price;;\nB;ask;(1,200);\n")
 	f.Add(`{"products": [{"sku": 1, "price": 1.5e1, "images": ["//s/a"]}, {"sku": "\u00e9", "price_usd": null}], "total": 2}`)
 	f.Add("{\"sku\": \"A\", \"price\": \"1\"}\n{\"id\": [{}], \"on_sale\": true}\n")
 	f.Add(string(asWorkbook(f, [][]string{{"sku", "price"}, {"A", "1.5"}})))

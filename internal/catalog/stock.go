@@ -57,7 +57,11 @@ func (r *reader) readStock() *int64 {
 		return nil
 	}
 	s, cell := r.layout.system, r.cell(stock)
-	untracked := r.layout.has(tracker) && (r.cell(tracker) == "" || fold(r.cell(tracker)) == "none")
+	trackedBy := fold(r.cell(tracker))
+	untracked := r.layout.has(tracker) && (r.cell(tracker) == "" || trackedBy == "none")
+	if yes, ok := truth(trackedBy); ok && !yes {
+		r.tally(tracker, `this is read as the name of a tracker, so the stock applies; enter "none" if it is not tracked`)
+	}
 	switch {
 	case untracked:
 		return nil
