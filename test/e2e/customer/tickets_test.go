@@ -29,7 +29,7 @@ func TestOfficeTickets(t *testing.T) {
 			checkoutQuotes.Add(1)
 		}
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"adjustments":[],"holds":%s}`, holds.Load())
+		_, _ = fmt.Fprintf(w, `{"adjustments":[],"holds":%s}`, holds.Load())
 	}))
 	defer endpoint.Close()
 	m := harness.NewMerchant(t)
