@@ -122,7 +122,7 @@ func (f *keyFile) read() (saved savedKeys, err error) {
 	if err != nil {
 		return savedKeys{}, err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	if err := json.NewDecoder(io.LimitReader(file, maxSavedSize)).Decode(&saved); err != nil {
 		return savedKeys{}, fmt.Errorf("the file is damaged: %w", err)
 	}
