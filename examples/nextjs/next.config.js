@@ -4,6 +4,10 @@ import { fileURLToPath } from 'node:url';
 export default {
   serverExternalPackages: ['node-sqlite3-wasm', 'stripe'],
 
+  // Without these, Next.js writes an AGENTS.md into this directory, and may look for its own updates online.
+  agentRules: false,
+  experimental: { agentUpgrade: false },
+
   // Remove these two settings in a shop of your own. The first finds cartd-client, which is linked from this repository.
   // The second shortens the build by skipping a file list that only serverless and standalone deployments need.
   outputFileTracingRoot: fileURLToPath(new URL('../..', import.meta.url)),

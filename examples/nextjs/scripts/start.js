@@ -24,7 +24,7 @@ function run(/** @type {string} */ cwd, /** @type {string} */ command, /** @type
   try {
     execFileSync(command, args, { cwd, stdio: 'inherit' });
   } catch (error) {
-    exit(/** @type {{ code?: string }} */ (error).code === 'ENOENT' ? `Cannot find ${command}. The example needs Node 20 and Go.` : `${command} failed.`);
+    exit(/** @type {{ code?: string }} */ (error).code === 'ENOENT' ? `Cannot find ${command}. The example needs Node 20.9 and Go.` : `${command} failed.`);
   }
 }
 
