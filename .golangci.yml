@@ -142,6 +142,9 @@ linters:
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
+            - golang.org/x/net/idna
+            - golang.org/x/sync/errgroup
+            - golang.org/x/text/unicode/norm
         # Inside package cart, imports run from requests to jobs and memory, and from those to support. Any package in
         # cart/internal may import only support, so a new one starts out as a job.
         cart-layers:

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/privacy"
 )
 
 // officeDeadline returns the context for a back office request. These requests touch many carts, so they get three
@@ -73,38 +74,69 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
-	carts, checkouts, err := s.customerData(ctx, customer)
+	data, err := s.customerData(ctx, customer)
+	if err == nil {
+		err = s.findUndelivered(ctx, &data)
+	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	noteAffected(w, carts, checkouts)
+	noteAffected(w, data.carts, data.checkouts)
 	b := appendString([]byte(`{"customer_id":`), customer)
-	b = s.appendExported(b, carts, removedLines(carts), checkouts)
-	writeJSON(w, r, http.StatusOK, append(b, '}'))
+	writeJSON(w, r, http.StatusOK, append(s.appendExported(b, data), '}'))
 }
 
-func (s *Server) customerData(ctx context.Context, customer string) ([]store.Listed, []*checkout.Checkout, error) {
+// export holds what the exports of customers and guests share.
+type export struct {
+	carts       []store.Listed
+	checkouts   []*checkout.Checkout
+	uncertain   privacy.IDs
+	undelivered []rules.ID // of checkouts
+}
+
+func (s *Server) customerData(ctx context.Context, customer string) (data export, err error) {
 	if err := rules.CheckCustomer(customer); err != nil {
-		return nil, nil, err
+		return data, err
 	}
-	if s.checkouts == nil {
-		carts, err := s.service.CartsOf(ctx, customer)
-		return carts, nil, err
+	if s.checkouts != nil {
+		data.carts, data.checkouts, data.uncertain, err = s.checkouts.ExportCustomer(ctx, customer)
+		return data, err
 	}
-	carts, err := s.checkouts.Privacy().CartsToExport(ctx, customer)
-	if err != nil {
-		return nil, nil, err
-	}
-	checkouts, err := s.checkouts.OfCustomer(ctx, customer, carts)
-	return carts, checkouts, err
+	carts, err := s.service.CartsOf(ctx, customer)
+	data.carts = privacy.WithoutUsedAgain(customer, carts)
+	return data, err
 }
 
-// appendExported appends the fields that the exports of customers and guests share.
-func (s *Server) appendExported(b []byte, carts []store.Listed, removed []rules.LineView, checkouts []*checkout.Checkout) []byte {
-	b = appendList(append(b, `,"carts":`...), carts, s.appendListed)
-	b = appendList(append(b, `,"removed_line_items":`...), removed, appendRemoved)
-	return appendList(append(b, `,"checkouts":`...), checkouts, appendCheckout)
+// findUndelivered finds the orders that the shop has not received, and that an erasure would leave without an address.
+func (s *Server) findUndelivered(ctx context.Context, data *export) (err error) {
+	var sales []rules.ID
+	for _, c := range data.checkouts {
+		if c.State == checkout.Completed {
+			sales = append(sales, rules.ID(c.ID))
+		}
+	}
+	if len(sales) > 0 {
+		data.undelivered, err = s.checkouts.Privacy().Undelivered(ctx, sales)
+	}
+	return err
+}
+
+func (s *Server) appendExported(b []byte, data export) []byte {
+	b = appendList(append(b, `,"carts":`...), data.carts, s.appendListed)
+	b = appendList(append(b, `,"removed_line_items":`...), removedLines(data.carts), appendRemoved)
+	b = appendList(append(b, `,"checkouts":`...), data.checkouts, appendCheckout)
+	b = appendAnyIDs(b, `,"uncertain_checkout_ids":`, data.uncertain.Checkouts)
+	b = appendAnyIDs(b, `,"uncertain_cart_ids":`, data.uncertain.Carts)
+	return appendAnyIDs(b, `,"undelivered_checkout_ids":`, data.undelivered)
+}
+
+// appendAnyIDs appends a field with a list of ids, unless the list is empty.
+func appendAnyIDs(b []byte, field string, ids []rules.ID) []byte {
+	if len(ids) == 0 {
+		return b
+	}
+	return appendList(append(b, field...), ids, func(b []byte, id rules.ID) []byte { return appendID(b, id) })
 }
 
 func removedLines(carts []store.Listed) (removed []rules.LineView) {

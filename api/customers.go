@@ -192,6 +192,6 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	if err != nil || s.checkouts == nil { // a rejected merge must not link the customers
 		return merged, err
 	}
-	s.checkouts.Privacy().RecordMerge(ctx, from, into)
-	return merged, nil
+	inCarts := len(merged) > 0
+	return merged, s.checkouts.Privacy().RecordMerge(ctx, from, into, inCarts)
 }

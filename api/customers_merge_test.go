@@ -3,6 +3,9 @@ package api
 import (
 	"context"
 	"net/url"
+	"os"
+	"path"
+	"strings"
 	"testing"
 	"time"
 
@@ -182,4 +185,86 @@ func TestMergeWhileTheLedgerIsDown(t *testing.T) {
 	later.shop = later.withLedger(&lateLedger{Ledger: m.ledger.(*sqlledger.Ledger)})
 	later.link("old", "new").want(200)
 	later.export("new").wantContains("ann@")
+}
+
+// downLedger is a ledger that cannot be reached.
+type downLedger struct{ *sqlledger.Ledger }
+
+func (downLedger) RecordMerge(context.Context, string, string, time.Time) error {
+	return context.DeadlineExceeded
+}
+
+func (downLedger) List(context.Context, checkout.Query) ([]checkout.Row, error) {
+	return nil, context.DeadlineExceeded
+}
+
+// restart replaces the checkout service without stopping it, as after a crash.
+func (m *fullShop) restart(l checkout.Ledger, dataDir string) {
+	m.shop = m.with(func(o *Options) {
+		o.Checkouts = checkout.New(checkout.Options{Carts: longTimeoutCarts{m.service}, Ledger: l, QueueDir: dataDir, DurableQueues: true})
+	})
+}
+
+// flushQueues sends the queued work to the ledger, which Run does before it returns.
+func (m *fullShop) flushQueues() {
+	stopped, stop := context.WithCancel(m.t.Context())
+	stop()
+	m.options.Checkouts.Run(stopped)
+}
+
+func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
+	m, dataDir := openFullShop(t), t.TempDir()
+	m.buy(m.cartOf("old"), "ann@shop.example", as("old")...)
+	purged := m.cartScene()
+	m.buy(purged.path, "purged@shop.example", purged.credentials...)
+	m = m.afterPurge(t)
+	paying := m.paying(m.guestAt("paying@shop.example", "High Road"))
+
+	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, dataDir)
+	m.link("old", "new").want(200)
+	m.do("DELETE", purged.path, "", m.admin...).want(404).wantErasure("queued")
+	m.do("DELETE", paying.path, "", m.admin...).want(204).wantErasure("queued")
+
+	m.restart(m.ledger, dataDir)
+	m.export("new").wantContains("ann@")
+	m.flushQueues()
+	m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("purged@", "paying@")
+	if left := must(os.ReadDir(dataDir)); len(left) > 0 {
+		t.Errorf("the finished work left %v", left)
+	}
+}
+
+func TestWorkIsNotAcknowledgedFromMemory(t *testing.T) {
+	m := openFullShop(t)
+	m.buy(m.cartOf("old"), "ann@shop.example", as("old")...)
+	const noDataDir = ""
+	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, noDataDir)
+	m.link("cartless", "new").want(503)
+	m.do("DELETE", cartsPath+rules.NewID().String(), "", m.admin...).want(503)
+	m.link("old", "new").want(200) // the carts record this merge
+
+	m.restart(m.ledger, noDataDir)
+	m.export("new").wantContains("ann@")
+}
+
+func TestMergedIDOfASecondPerson(t *testing.T) {
+	m := openFullShop(t)
+	m.buy(m.cartOf("kiosk"), "ann@shop.example", as("kiosk")...)
+	m.link("kiosk", "ann").want(200)
+	m.advance(time.Second)
+	inDollars := cartsPath + m.do("GET", myCartRoute+"?currency=USD", "", as("kiosk")...).want(200).cart().ID
+	later := path.Base(m.buy(inDollars, "bob@shop.example", as("kiosk")...))
+
+	m.export("ann").wantContains("ann@", `"uncertain_checkout_ids":["`+later+`"]`).wantOmits("bob@")
+	for _, id := range []string{"kiosk", "ann"} {
+		m.do("GET", checkoutsRoute, "", m.admin...).wantContains("ann@", "bob@")
+		named := m.do("DELETE", "/v1/customers/"+id, "", m.admin...).want(204).header.Get(uncertainHeader)
+		if !strings.Contains(named, later) {
+			t.Errorf("erasing %s names %q as uncertain, want %s", id, named, later)
+		}
+	}
+	m.do("GET", checkoutsRoute, "", m.admin...).wantContains("bob@").wantOmits("ann@")
+
+	m.do("DELETE", "/v1/customers/kiosk", "", m.admin...).want(204) // only one person has the id now
+	m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("bob@")
 }

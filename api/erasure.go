@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/go-chi/chi/v5"
 
@@ -12,40 +14,57 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/privacy"
 )
 
 const (
-	erasureHeader = "Cart-Erasure"
-	eraseOptions  = "erase_options" // a query parameter, or a field of the body
+	erasureHeader   = "Cart-Erasure"
+	uncertainHeader = "Cart-Uncertain"
+	eraseOptions    = "erase_options" // a query parameter, or a field of the body
 )
 
 // EraseCustomer permanently erases a customer's carts and personal data.
 func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	q, err := s.customerErasure(r, customer)
-	var reached store.Reached
-	var found bool
+	var result privacy.Erasure
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)
 		defer cancel()
-		carts, checkouts, _ := s.customerData(ctx, customer) // data that cannot be read must still be erased
-		noteAffected(w, carts, checkouts)
-		reached, found, err = s.eraseCustomer(ctx, q)
+		result, err = s.eraseCustomer(ctx, q)
+		noteErased(w, result.Affected)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	reportErasure(w, found)
-	w.Header()["Cart-Durability"] = durabilityHeader(r, reached)
+	reportErasure(w, !result.Affected.Empty(), result.Uncertain)
+	w.Header()["Cart-Durability"] = durabilityHeader(r, result.Reached)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func reportErasure(w http.ResponseWriter, found bool) {
+// maxUncertainIDs keeps the header below 4 KiB, which is the default limit of some proxies.
+const maxUncertainIDs = 100
+
+func reportErasure(w http.ResponseWriter, found bool, uncertain privacy.IDs) {
 	effect := checkout.NothingFound
 	if found {
 		effect = checkout.Erased
 	}
 	w.Header().Set(erasureHeader, string(effect))
+	ids := textsOf(slices.Concat(uncertain.Checkouts, uncertain.Carts))
+	if len(ids) > maxUncertainIDs {
+		ids = append(ids[:maxUncertainIDs], "...")
+	}
+	if len(ids) > 0 {
+		w.Header().Set(uncertainHeader, strings.Join(ids, ", "))
+	}
+}
+
+func textsOf(ids []rules.ID) (texts []string) {
+	for _, id := range ids {
+		texts = append(texts, id.String())
+	}
+	return texts
 }
 
 // erasesOptions reports whether erase_options is true in r's query or body. Earlier releases ignored the body, so nothing in
@@ -76,16 +95,19 @@ func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.C
 	return q, rules.CheckCustomer(customer)
 }
 
-func (s *Server) eraseCustomer(ctx context.Context, q checkout.CustomerErasure) (_ store.Reached, found bool, _ error) {
+func (s *Server) eraseCustomer(ctx context.Context, q checkout.CustomerErasure) (result privacy.Erasure, _ error) {
 	if s.checkouts != nil {
-		return s.checkouts.EraseCustomerAndReport(ctx, q)
+		return s.checkouts.Privacy().EraseCustomer(ctx, q.Customer, q.Options, q.Durability)
 	}
-	carts, err := s.service.CartsOf(ctx, q.Customer)
+	data, err := s.customerData(ctx, q.Customer)
 	if err != nil {
-		return store.Reached{}, false, err
+		return result, err
 	}
-	reached, err := s.service.EraseCustomer(ctx, q.Customer, q.Durability)
-	return reached, len(carts) > 0, err
+	for _, c := range data.carts {
+		result.Affected.Carts = append(result.Affected.Carts, c.ID)
+	}
+	result.Reached, err = s.service.EraseCustomer(ctx, q.Customer, q.Durability)
+	return result, err
 }
 
 // eraseCart erases a cart and scrubs its checkouts. It tells a back end about the latter even if the cart is not found.

@@ -21,15 +21,19 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
-	data, err := s.guests().Find(ctx, email)
+	found, err := s.guests().Find(ctx, email)
+	data := export{carts: found.Carts, checkouts: found.Checkouts, uncertain: found.Uncertain}
+	if err == nil {
+		err = s.findUndelivered(ctx, &data)
+	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	noteAffected(w, data.Carts, data.Checkouts)
+	noteAffected(w, data.carts, data.checkouts)
 	b := appendString([]byte(`{"email":`), email)
-	b = s.appendExported(b, data.Carts, data.Removed, data.Checkouts)
-	b = appendList(append(b, `,"events":`...), data.Reminders, appendReminder)
+	b = s.appendExported(b, data)
+	b = appendList(append(b, `,"events":`...), found.Reminders, appendReminder)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
@@ -53,13 +57,13 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	data, err := s.guests().Find(ctx, email)
 	if err == nil {
-		noteAffected(w, data.Carts, data.Checkouts)
+		noteErased(w, data.Affected())
 		err = s.guests().Erase(ctx, data, options, s.durability)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	reportErasure(w, !data.Empty())
+	reportErasure(w, !data.Empty(), data.Uncertain)
 	w.WriteHeader(http.StatusNoContent)
 }

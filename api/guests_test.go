@@ -1,8 +1,12 @@
 package api
 
 import (
+	"context"
+	"net/http/httptest"
 	"net/url"
+	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +14,7 @@ import (
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
+	"cartd/internal/privacy"
 )
 
 const zoe = guestsRoute + "?email=ZOE@shop.example"
@@ -109,16 +114,11 @@ func TestEraseGuest(t *testing.T) {
 }
 
 func TestEraseGuestAfterThePurge(t *testing.T) {
-	m := openFullShop(t)
-	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{Webhooks: true}))
-	t.Cleanup(func() { _ = sales.Close() })
-	m.ledger, m.shop = sales, m.withLedger(sales)
+	m, sales := openShopWithWebhooks(t)
 	buyer := m.guestAt("zoe@shop.example", "Zoe Road")
 	m.buy(buyer.path, "zoe@shop.example", buyer.credentials...)
 	for _, email := range []string{"Zoe@shop.example", "not.zoe@shop.example"} {
-		c := m.guestAt(email, "Zoe Road")
-		idle := checkout.AbandonedCart{Cart: must(rules.ParseID(c.ID)), UpdatedAt: time.Now(), Body: m.do("GET", c.path, "", m.admin...).body}
-		must(sales.Abandon(t.Context(), checkout.Search{Found: []checkout.AbandonedCart{idle}, Now: time.Now()}))
+		m.remind(sales, m.guestAt(email, "Zoe Road"))
 	}
 
 	backup := openFullShop(t).ledger.(*sqlledger.Ledger)
@@ -177,15 +177,162 @@ func TestEraseGuestKeepsAnOrderThatSpansALogin(t *testing.T) {
 	m.merge(c.created, as("bob")...).want(200).wantContains("Bob Road")
 }
 
-func TestEraseGuestCoversCheckoutsWithoutAnEmail(t *testing.T) {
+func TestOrderWithoutAnEmailIsUncertain(t *testing.T) {
+	for _, purged := range []bool{false, true} {
+		m := openFullShop(t)
+		c := m.guestAt("", "Bob Road")
+		sale := m.buy(c.path, "", c.credentials...)
+		m.advance(time.Second)
+		m.do("PATCH", c.path, `{"shipping_address":{"line1":"Zoe Road","country":"DE"}}`, c.credentials...).want(200)
+		m.buy(c.path, "zoe@shop.example", c.credentials...)
+		if purged {
+			m = m.afterPurge(t)
+		}
+		id := path.Base(sale)
+		m.do("GET", zoe, "", m.admin...).wantOmits("Bob Road").wantContains("Zoe Road", `"uncertain_checkout_ids":["`+id+`"]`)
+		if got := m.do("DELETE", zoe+"&erase_options=true", "", m.admin...).want(204).header.Get(uncertainHeader); got != id {
+			t.Errorf("the erasure names %q as uncertain, want %s", got, id)
+		}
+		m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("Zoe Road").wantContains("Bob Road", "For Zed")
+	}
+}
+
+func TestUncertainHeaderIsBounded(t *testing.T) {
+	w := httptest.NewRecorder()
+	reportErasure(w, true, privacy.IDs{Checkouts: make([]rules.ID, 1000)})
+	if ids := strings.Split(w.Header().Get(uncertainHeader), ", "); len(ids) != maxUncertainIDs+1 || ids[maxUncertainIDs] != "..." {
+		t.Errorf("got %v", ids)
+	}
+}
+
+func TestEraseGuestRemovesHerLinesFromASharedCart(t *testing.T) {
 	m := openFullShop(t)
-	c := m.guestAt("", "Zoe Road")
-	m.buy(c.path, "", c.credentials...)
-	m.buy(c.path, "zoe@shop.example", c.credentials...)
-	m = m.afterPurge(t)
-	m.wantGuest(0, 2, 0)
-	m.do("DELETE", zoe+"&erase_options=true", "", m.admin...).want(204)
-	m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("Zoe Road", "For Zed")
+	c := m.guestAt("alice@shop.example", "Alice Road")
+	m.buy(c.path, "alice@shop.example", c.credentials...)
+	m.advance(time.Second)
+	const card = `{"sku":"CARD","options":{"engraving":"Secret words"},"metadata":{"message":"Secret note"}}`
+	m.do("POST", c.path+lineItemsPath, card, c.credentials...).want(200)
+	m.do("PATCH", c.path, `{"email":"zoe@shop.example"}`, c.credentials...).want(200)
+	m.do("GET", zoe, "", m.admin...).wantContains("Secret words", "Secret note")
+
+	m.do("DELETE", zoe, "", m.admin...).want(204).wantErasure("erased")
+	m.do("GET", c.path+"/explanation", "", m.admin...).want(200).wantOmits("Secret")
+	m.do("GET", guestsRoute+"?email=alice@shop.example", "", m.admin...).wantOmits("Secret").wantContains("For Zed")
+	m.do("POST", c.path+lineItemsPath, card, c.credentials...).wantUnits(1).wantContains("Secret note")
+}
+
+func TestGuestIsFoundUnderEverySpelling(t *testing.T) {
+	for stored, asked := range map[string]string{
+		"ada@xn--mller-kva.example": url.QueryEscape("Ada@MÜLLER.example"),
+		"ada@müller.example":        "ada@xn--mller-kva.example",
+		"cafe\u0301@shop.example":   url.QueryEscape("café@shop.example"),
+		"café@shop.example":         url.QueryEscape("cafe\u0301@shop.example"),
+		"ada+shop@shop.example":     "ada+shop@shop.example",
+	} {
+		m, sales := openShopWithWebhooks(t)
+		for _, email := range []string{stored, "ada@shop.example", "a.da@müller.example"} {
+			c := m.guestAt(email, "High Road")
+			m.buy(c.path, email, c.credentials...)
+			m.remind(sales, c)
+		}
+		query := "?email=" + asked
+		m.wantListed(cartsRoute+query, 1)
+		m.wantListed(checkoutsRoute+query, 1)
+		m.do("GET", guestsRoute+query, "", m.admin...).wantContains("cart.abandoned")
+		m.do("DELETE", guestsRoute+query, "", m.admin...).want(204).wantErasure("erased")
+		m.do("GET", checkoutsRoute, "", m.admin...).wantOmits(stored).wantContains("ada@shop.example", "a.da@")
+	}
+}
+
+// openShopWithWebhooks returns a shop whose events stay in the outbox.
+func openShopWithWebhooks(t *testing.T) (*fullShop, *sqlledger.Ledger) {
+	m := openFullShop(t)
+	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{Webhooks: true}))
+	t.Cleanup(func() { _ = sales.Close() })
+	m.ledger, m.shop = sales, m.withLedger(sales)
+	return m, sales
+}
+
+// remind queues a cart.abandoned event.
+func (m *fullShop) remind(sales *sqlledger.Ledger, c scene) {
+	idle := checkout.AbandonedCart{Cart: must(rules.ParseID(c.ID)), UpdatedAt: time.Now(), Body: m.do("GET", c.path, "", m.admin...).body}
+	must(sales.Abandon(m.t.Context(), checkout.Search{Found: []checkout.AbandonedCart{idle}, Now: time.Now()}))
+}
+
+func TestReminderOmitsThePreviousGuestsDetails(t *testing.T) {
+	m, sales := openShopWithWebhooks(t)
+	c := m.guestAt("alice@shop.example", "Alice Road")
+	m.buy(c.path, "alice@shop.example", c.credentials...)
+	m.advance(time.Second)
+	m.do("PATCH", c.path, `{"email":"zoe@shop.example"}`, c.credentials...).want(200)
+	m.remind(sales, c)
+	m.do("GET", zoe, "", m.admin...).wantContains("cart.abandoned").wantOmits("Alice Road")
+	m.do("DELETE", zoe, "", m.admin...).want(204)
+	m.wantGuest(0, 0, 0)
+}
+
+func TestPreviewNamesUndeliveredOrders(t *testing.T) {
+	m, sales := openShopWithWebhooks(t)
+	c := m.guestAt("zoe@shop.example", "Zoe Road")
+	for preview, sale := range map[string]string{
+		zoe:                 m.buy(c.path, "zoe@shop.example", c.credentials...),
+		"/v1/customers/ada": m.buy(m.cartOf("ada"), "ada@shop.example", as("ada")...),
+	} {
+		id := path.Base(sale)
+		m.do("GET", preview, "", m.admin...).wantContains(`"undelivered_checkout_ids":["` + id + `"]`)
+		must(0, sales.Discard(t.Context(), "checkout_completed_"+id))
+		m.do("GET", preview, "", m.admin...).wantContains(id).wantOmits("undelivered")
+	}
+}
+
+// countingLedger counts the calls that read or erase checkouts.
+type countingLedger struct {
+	*sqlledger.Ledger
+	calls *atomic.Int64
+}
+
+func (l countingLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+	l.calls.Add(1)
+	return l.Ledger.List(ctx, q)
+}
+
+func (l countingLedger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
+	l.calls.Add(1)
+	return l.Ledger.OfCarts(ctx, carts)
+}
+
+func (l countingLedger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
+	l.calls.Add(1)
+	return l.Ledger.Get(ctx, id)
+}
+
+func (l countingLedger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
+	l.calls.Add(1)
+	return l.Ledger.Erase(ctx, customer, carts, now)
+}
+
+func (l countingLedger) EraseCheckouts(ctx context.Context, ids []checkout.ID, now time.Time) error {
+	l.calls.Add(1)
+	return l.Ledger.EraseCheckouts(ctx, ids, now)
+}
+
+func TestGuestsRoundTripsDoNotGrowWithHerOrders(t *testing.T) {
+	callsFor := func(orders int) int64 {
+		m := openFullShop(t)
+		for range orders {
+			c := m.cartScene()
+			m.buy(c.path, "zoe@shop.example", c.credentials...)
+		}
+		counted := countingLedger{m.ledger.(*sqlledger.Ledger), new(atomic.Int64)}
+		m.shop = m.withLedger(counted)
+		m.wantGuest(orders, orders, 0)
+		m.do("DELETE", zoe, "", m.admin...).want(204)
+		m.wantGuest(0, 0, 0)
+		return counted.calls.Load()
+	}
+	if one, many := callsFor(1), callsFor(12); many != one {
+		t.Errorf("12 orders take %d calls to the ledger, and one takes %d", many, one)
+	}
 }
 
 func TestGuestExportOmitsThePreviousGuestsDetails(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/privacy"
 )
 
 // action names an operation that is recorded in the log, so that a shop can show who did it and with what result.
@@ -42,6 +43,13 @@ func noteAffected(w http.ResponseWriter, carts []store.Listed, checkouts []*chec
 		r.carts = append(r.carts, c.Cart.String())
 		r.checkouts = append(r.checkouts, c.ID.String())
 	}
+}
+
+// noteErased is like noteAffected, for the ids that an erasure changes.
+func noteErased(w http.ResponseWriter, ids privacy.IDs) {
+	r := exchangeOf(w).ensureRecord()
+	r.carts = append(r.carts, textsOf(ids.Carts)...)
+	r.checkouts = append(r.checkouts, textsOf(ids.Checkouts)...)
 }
 
 func (x *exchange) ensureRecord() *record {

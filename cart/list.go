@@ -64,7 +64,7 @@ type Search struct {
 	// Local accepts the current contents of this node's store, even if they are incomplete or slightly stale. That
 	// suits background work that every node repeats.
 	Local bool
-	Email string // only carts with this address, ignoring case
+	Email string // only carts with this address, in any letter case or Unicode form
 }
 
 // Found is a cart in a [Page], with its stored state.
@@ -90,7 +90,7 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	case kindsAt[q.Stage] == nil:
 		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state must be active, merged or expired"}
 	}
-	f := filter{Search: q, now: s.env.Clock.Moment()}
+	f := filter{Search: q, now: s.env.Clock.Moment(), emails: privacy.SpellingsOf(q.Email)}
 	cursors, err := s.cursorsOf(q)
 	if err != nil {
 		return page, err
@@ -140,8 +140,9 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 // filter is a Search with a fixed current time and a decoded cursor.
 type filter struct {
 	Search
-	now   rules.Moment
-	after *store.Position
+	now    rules.Moment
+	after  *store.Position
+	emails privacy.Spellings // of Search.Email, which may be empty
 }
 
 func (f *filter) rejects(c store.Listed) bool {
@@ -151,20 +152,21 @@ func (f *filter) rejects(c store.Listed) bool {
 	tooOld := !updated.After(f.UpdatedAfter)
 	tooNew := !f.UpdatedBefore.IsZero() && !updated.Before(f.UpdatedBefore)
 	onEarlierPage := f.after != nil && c.Position().Compare(*f.after) <= 0
-	otherEmail := f.Email != "" && !privacy.SameEmail(privacy.EmailOf(c.State), f.Email)
+	otherEmail := f.Email != "" && !f.emails.Has(privacy.EmailOf(c.State))
 	return partial || f.now.Purged(c.State) || otherStage || otherEmail || tooOld || tooNew || onEarlierPage
 }
 
 // first sorts carts, and returns at most one more than fit on the page.
 func (f *filter) first(carts []store.Listed) []store.Listed {
 	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
+	// A store that ignores the email address returns a cart once for each spelling.
+	carts = slices.CompactFunc(carts, func(a, b store.Listed) bool { return a.ID == b.ID })
 	return carts[:min(len(carts), f.Limit+1)]
 }
 
 // read lists each matching kind of cart from the store, and merges the results.
 func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Listed, err error) {
-	for _, kind := range kindsAt[f.Stage] {
-		q := f.query(kind)
+	for _, q := range f.queries() {
 		for enough := len(all) + q.Limit; len(all) < enough; {
 			var carts []store.Listed
 			carts, q.After, err = lister.List(ctx, q)
@@ -187,12 +189,22 @@ func listError(err error) error {
 	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the list of carts from the store; retry", Err: err}
 }
 
+// queries returns a store query for each kind of cart and each spelling of the email address.
+func (f *filter) queries() (all []store.Query) {
+	for _, kind := range kindsAt[f.Stage] {
+		q := f.query(kind)
+		for _, q.Email = range f.emails {
+			all = append(all, q)
+		}
+	}
+	return all
+}
+
 // query returns the store query for one kind of cart. A cart expires a fixed time after its last write, so a stage
 // corresponds to a time range, and the store need not scan carts of other stages.
 func (f *filter) query(kind rules.Kind) store.Query {
 	const rounding = 2 * time.Millisecond
 	q := store.Query{Kind: kind, UpdatedAfter: f.UpdatedAfter, UpdatedBefore: f.UpdatedBefore, After: f.after, Limit: f.Limit + 1}
-	q.Email = f.Email
 	expiring := f.now.Add(f.now.Doubt - rules.TimeToLive)
 	oldest := expiring.Add(-rules.TimeToPurge)
 	if kind == rules.CustomerCart {

@@ -76,9 +76,13 @@ type Checkout struct {
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	optionsErased   bool
+	erased          bool
 	claim           rules.Claim
 	turns           []Turn
 }
+
+// Erased reports whether the checkout's personal data has been erased.
+func (c *Checkout) Erased() bool { return c.erased }
 
 // Total returns the amount to charge, in minor units: the subtotal plus the adjustments that are not included in the
 // prices. It reports false if a line has no price, or the amount overflows.

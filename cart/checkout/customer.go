@@ -1,84 +1,71 @@
 package checkout
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/privacy"
 )
 
 // OfCustomer returns all checkouts of a customer, oldest first, including those of the guest carts and customer ids that
 // were merged into the customer's. carts must be the result of [cart.Service.CartsOf] for that customer.
 func (s *Service) OfCustomer(ctx context.Context, customer string, carts []store.Listed) (all []*Checkout, err error) {
-	if err := rules.CheckCustomer(customer); err != nil {
-		return nil, err
-	}
-	guests, err := s.known(ctx, guestsAmong(carts))
-	if err != nil {
-		return nil, err
-	}
-	var queries []Query
-	var accounts []account
-	givenCarts := func(context.Context, string) ([]store.Listed, error) { return carts, nil }
-	err = s.walkAccounts(ctx, customer, givenCarts, func(a account) error {
-		queries = append(queries, Query{Customer: a.customer})
-		accounts = append(accounts, a)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range guests {
-		queries = append(queries, Query{Cart: id})
-	}
-	for _, q := range queries {
-		some, err := s.listAll(ctx, q)
-		if err != nil {
-			return nil, err
+	p, err := s.loadPerson(ctx, customer, func(ctx context.Context, id string) ([]store.Listed, error) {
+		if id == customer {
+			return carts, nil
 		}
-		all = append(all, some...)
-	}
-	separate, err := s.separateAmong(ctx, carts)
+		return s.carts.CartsOf(ctx, id)
+	})
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(c *Checkout) bool { return c.Customer == "" && slices.Contains(separate, c.Cart) })
-	all = slices.DeleteFunc(all, func(c *Checkout) bool { return ofAnotherPerson(c, accounts) })
-	slices.SortFunc(all, func(a, b *Checkout) int {
-		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), bytes.Compare(a.ID[:], b.ID[:]))
-	})
-	// A guest checkout attributed to the customer matches two queries.
-	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil
+	_, all, err = s.export(ctx, p)
+	return all, err
 }
 
-// separateSales returns the sales of a guest cart that [Options.SeparateGuestOrders] keeps from the owner of customerCart.
-func (s *Service) separateSales(ctx context.Context, customerCart *rules.State, guest rules.ID) ([]*Checkout, error) {
-	login, merged := rules.LoginTime(customerCart, guest)
+// ExportCustomer is like [Service.OfCustomer], but also returns the carts, and the ids of the data that it leaves out because
+// it may be another person's.
+func (s *Service) ExportCustomer(ctx context.Context, customer string) (_ []store.Listed, _ []*Checkout, uncertain privacy.IDs, _ error) {
+	p, err := s.loadPerson(ctx, customer, s.carts.CartsOf)
+	if err != nil {
+		return nil, nil, privacy.IDs{}, err
+	}
+	carts, checkouts, err := s.export(ctx, p)
+	return carts, checkouts, p.idsOf(privacy.Uncertain), err
+}
+
+func (s *Service) export(ctx context.Context, p *person) (carts []store.Listed, _ []*Checkout, _ error) {
+	var separate []rules.ID
+	if s.separateGuestOrders {
+		separate = p.guestsWithSales()
+	}
+	for _, c := range p.cartsOf(privacy.Own) {
+		if rules.KindOf(c.State) == rules.CustomerCart || !slices.Contains(separate, c.ID) {
+			carts = append(carts, store.Listed{ID: c.ID, State: p.Visible(c.State)})
+		}
+	}
+	rows := slices.DeleteFunc(p.rowsOf(privacy.Own), func(r Row) bool { return r.Customer == "" && slices.Contains(separate, r.Cart) })
+	checkouts, err := s.decodeAll(ctx, rows)
+	return carts, checkouts, err
+}
+
+// loginOf returns the login that merged a guest cart into customerCart, with the guest cart's sales. The result is empty
+// unless [Options.SeparateGuestOrders] may keep those from the customer.
+func (s *Service) loginOf(ctx context.Context, customerCart *rules.State, guest rules.ID) (privacy.Login, error) {
+	at, merged := rules.LoginTime(customerCart, guest)
 	if !s.separateGuestOrders || !merged {
-		return nil, nil
+		return privacy.Login{}, nil
 	}
 	sales, err := s.listAll(ctx, Query{Cart: guest, State: Completed})
-	return slices.DeleteFunc(sales, func(c *Checkout) bool { return c.Customer != "" || c.CompletedAt.After(login) }), err
-}
-
-// separateAmong returns the guest carts that were merged into carts, but are kept from their owners.
-func (s *Service) separateAmong(ctx context.Context, carts []store.Listed) (guests []rules.ID, _ error) {
-	for _, c := range carts {
-		for _, guest := range rules.Guests(c.State, time.Time{}) {
-			sales, err := s.separateSales(ctx, c.State, guest)
-			if err != nil {
-				return nil, err
-			}
-			if len(sales) > 0 {
-				guests = append(guests, guest)
-			}
-		}
+	login := privacy.Login{At: at}
+	for _, sale := range sales {
+		login.Checkouts = append(login.Checkouts, sale.facts())
 	}
-	return guests, nil
+	return login, err
 }
 
 // guestsAmong returns the sorted ids of the guest carts that were merged into carts, including those purged long ago.
@@ -91,18 +78,10 @@ func guestsAmong(carts []store.Listed) (guests []rules.ID) {
 }
 
 // EraseCustomer is like [cart.Service.EraseCustomer], but also erases the customer's data from the ledger, and the ids that
-// were merged into the customer. Only anonymous records of sales remain. After an error, the caller must repeat the call.
+// were merged into the customer. Only anonymous records of sales remain, and data that may be another person's because a
+// merged id was used again. After an error, the caller must repeat the call.
 func (s *Service) EraseCustomer(ctx context.Context, customer string, want store.Durability) (reached store.Reached, err error) {
-	defer s.counts.countOutcome(&err)
-	err = s.forEachAccount(ctx, customer, func(a account) (err error) {
-		if a.shared() {
-			const withOptions = false
-			_, err = s.eraseShare(ctx, a, withOptions)
-			return err
-		}
-		reached, err = s.eraseAccount(ctx, a, want)
-		return err
-	})
+	reached, _, err = s.EraseCustomerAndReport(ctx, CustomerErasure{Customer: customer, Durability: want})
 	return reached, err
 }
 
@@ -116,39 +95,50 @@ type CustomerErasure struct {
 // EraseCustomerAndReport is like [Service.EraseCustomer], but also reports whether the customer had a cart or a
 // checkout.
 func (s *Service) EraseCustomerAndReport(ctx context.Context, q CustomerErasure) (reached store.Reached, found bool, err error) {
-	err = s.forEachAccount(ctx, q.Customer, func(a account) (err error) {
-		var hadData bool
-		reached, hadData, err = s.eraseAccountAndReport(ctx, a, q)
-		found = found || hadData
-		return err
-	})
-	return reached, found, err
+	result, err := s.eraseCustomer(ctx, q)
+	return result.Reached, !result.Affected.Empty(), err
 }
 
-func (s *Service) eraseAccountAndReport(ctx context.Context, a account, q CustomerErasure) (_ store.Reached, found bool, err error) {
-	if a.shared() {
-		found, err = s.eraseShare(ctx, a, q.Options)
-		return store.Reached{}, found, err
-	}
-	var checkouts []*Checkout
-	if q.Options {
-		checkouts, err = s.OfCustomer(ctx, a.customer, a.carts)
-	} else if len(a.carts) == 0 {
-		checkouts, _, err = s.List(ctx, Query{Customer: a.customer, Limit: 1})
-	}
-	if err != nil {
-		return store.Reached{}, false, err
-	}
+func (s *Service) eraseCustomer(ctx context.Context, q CustomerErasure) (result privacy.Erasure, err error) {
 	defer s.counts.countOutcome(&err)
-	for _, c := range checkouts { // first, because a retry could not find them once they have lost their customer
-		if q.Options && c.closed(s.earliestNow()) {
-			if err = s.eraseOptions(ctx, c); err != nil {
-				return store.Reached{}, false, err
-			}
+	p, err := s.loadPerson(ctx, q.Customer, s.carts.CartsOf)
+	if err != nil {
+		return result, err
+	}
+	result.Affected, result.Uncertain = p.idsOf(privacy.Own), p.idsOf(privacy.Uncertain)
+	if q.Options { // first, because a retry could not find the checkouts once they have lost their customer
+		if err := s.eraseClosedOptions(ctx, p.rowsOf(privacy.Own)); err != nil {
+			return result, err
 		}
 	}
-	reached, err := s.eraseAccount(ctx, a, q.Durability)
-	return reached, len(a.carts)+len(checkouts) > 0, err
+	// Former ids go first, so that an interrupted erasure keeps the links to those that remain.
+	for _, a := range slices.Backward(p.Accounts()) {
+		erase := s.eraseShare
+		if p.Exclusive(a) {
+			erase = s.eraseAccount
+		}
+		result.Reached, err = erase(ctx, p, a, q.Durability)
+		if err != nil {
+			return result, err
+		}
+	}
+	return result, nil
+}
+
+func (s *Service) eraseClosedOptions(ctx context.Context, rows []Row) error {
+	for _, row := range rows {
+		if !row.closed(s.earliestNow()) {
+			continue
+		}
+		c, err := checkoutAt(row, s.now())
+		if err != nil {
+			return err
+		}
+		if err := s.eraseOptions(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eraseCartsOf erases a customer's carts in the store, and returns the ids for which the ledger must reject openings.
@@ -180,20 +170,69 @@ func (s *Service) anyErased(ctx context.Context, ids []rules.ID) (erased bool, e
 	return erased, err
 }
 
-func (s *Service) eraseAccount(ctx context.Context, a account, want store.Durability) (store.Reached, error) {
-	// Erase the ledger first, because only the customer's carts record which guest carts belong to the customer.
-	if err := s.erase(ctx, a.customer, guestsAmong(a.carts)); err != nil {
+// eraseAccount erases a customer id whose data is all the person's.
+func (s *Service) eraseAccount(ctx context.Context, p *person, a *privacy.Account, want store.Durability) (store.Reached, error) {
+	guests := p.erasableGuests(a)
+	if err := s.eraseSingly(ctx, p, a, func(c privacy.Checkout) bool { return c.Customer == "" && !slices.Contains(guests, c.Cart) }); err != nil {
 		return store.Reached{}, err
 	}
-	reached, erased, err := s.eraseCartsOf(ctx, a.customer, want)
+	// Erase the ledger first, because only the customer's carts record which guest carts belong to the customer.
+	if err := s.erase(ctx, a.Customer, guests); err != nil {
+		return store.Reached{}, err
+	}
+	reached, erased, err := s.eraseCartsOf(ctx, a.Customer, want)
 	if err != nil {
 		return store.Reached{}, err
 	}
-	for _, m := range a.merges {
+	for _, m := range a.Merges {
 		erased = append(erased, m.ID)
 	}
 	// Erase again, to cover checkouts opened in the meantime and to block openings from a partitioned region.
-	return reached, s.erase(ctx, a.customer, erased)
+	return reached, s.erase(ctx, a.Customer, erased)
+}
+
+// partialEraser is an optional interface of [Carts], whose methods [cart.Service] documents.
+type partialEraser interface {
+	EraseGuest(ctx context.Context, id rules.ID, want store.Durability) error
+	ClearPersonal(ctx context.Context, c store.Listed, want store.Durability) (store.Reached, error)
+}
+
+var _ partialEraser = (*cart.Service)(nil)
+
+var errNoPartialEraser = &rules.Error{Reason: Unavailable, Detail: "the cart service cannot erase a part of a customer's data"}
+
+// eraseShare erases the person's data under a customer id that also has, or may have, another person's. The id stays in use.
+func (s *Service) eraseShare(ctx context.Context, p *person, a *privacy.Account, want store.Durability) (reached store.Reached, err error) {
+	for _, c := range a.Carts {
+		customer, isCustomerCart := rules.CustomerOf(c.State)
+		ofFormerID := isCustomerCart && customer != a.Customer // it had its turn with its own account
+		switch {
+		case ofFormerID, p.OwnerOfCart(c) != privacy.Own:
+		case s.carts.partial == nil:
+			return reached, errNoPartialEraser
+		case isCustomerCart && p.Erasable(c.ID): // it is erased with the cart that it was merged into
+		case isCustomerCart:
+			// Reopening keeps it from being erased with that cart, which would erase the other person's checkouts too.
+			reached, err = s.carts.partial.ClearPersonal(ctx, store.Listed{ID: c.ID, State: privacy.Contents(c.State)}, want)
+		case p.Erasable(c.ID):
+			err = s.carts.partial.EraseGuest(ctx, c.ID, want)
+		}
+		if err != nil {
+			return reached, err
+		}
+	}
+	return reached, s.eraseSingly(ctx, p, a, func(privacy.Checkout) bool { return true })
+}
+
+// eraseSingly erases the person's checkouts in an account that satisfy a condition, without erasing their carts.
+func (s *Service) eraseSingly(ctx context.Context, p *person, a *privacy.Account, condition func(privacy.Checkout) bool) error {
+	var ids []ID
+	for _, c := range a.Checkouts {
+		if condition(c) && p.OwnerOf(c) == privacy.Own {
+			ids = append(ids, ID(c.ID))
+		}
+	}
+	return s.eraseCheckouts(ctx, ids)
 }
 
 // EraseCart removes a cart's personal data and uncompleted checkouts from the ledger. It is meant for a cart that is

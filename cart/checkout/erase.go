@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -21,9 +22,9 @@ const (
 )
 
 // Erase is like [cart.Service.Erase], but also queues an erased cart so that [Service.Run] removes its personal data
-// from the ledger. A customer cart is only emptied, and is not queued. If a crash loses the queue, the ledger's data is
-// erased through the store's durable queue or its next review, or when a back end repeats the request, even though that
-// request reports the cart as not found.
+// from the ledger. A customer cart is only emptied, and is not queued. If a crash loses the queue (see [Options.QueueDir]), the
+// ledger's data is erased through the store's durable queue or its next review, or when a back end repeats the request, even
+// though that request reports the cart as not found.
 //
 // If the caller is a shopper, the ledgers of package sqlledger keep the data while a checkout of the cart has a pending
 // payment or an undelivered checkout.completed event, or is open after a failed attempt.
@@ -54,21 +55,25 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	case mayBePurged && s.ledger.erasesCheckouts:
 		found, failure := s.erasePurged(ctx, q.Cart)
 		switch {
-		case failure != nil:
-			return reached, s.enqueue(&s.purgedErasures, q.Cart), err
-		case found:
+		case failure == nil && found:
 			return reached, Erased, err
+		case failure == nil:
+			return reached, NothingFound, err
+		case s.survives(s.purgedErasures.add(q.Cart)): // no tombstone records this erasure
+			return reached, Queued, err
 		}
-		return reached, NothingFound, err
+		return reached, "", failure
 	}
 	return reached, "", err
 }
 
 func (s *Service) enqueue(queue *retryQueue[rules.ID], id rules.ID) Erasure {
-	if !queue.add(id) {
+	err := queue.add(id)
+	if errors.Is(err, errQueueFull) {
 		s.warnNotErased(id, "the erasure queue is full")
 		return ""
 	}
+	s.logUnsaved(err) // the cart's tombstone still survives a crash
 	return Queued
 }
 
@@ -79,6 +84,7 @@ func (s *Service) warnNotErased(id rules.ID, reason string) {
 
 // flushErasures sends the queued erasures and merges to the ledger. After an error, the unsent ones stay queued.
 func (s *Service) flushErasures(ctx context.Context) error {
+	defer func() { s.logUnsaved(errors.Join(s.erasures.trim(), s.purgedErasures.trim())) }()
 	for ids := range slices.Chunk(s.erasures.waiting(), batchSize) {
 		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
 			return err
@@ -120,15 +126,15 @@ func (s *Service) eraseDeleted(ctx context.Context, ids []rules.ID) (deferred []
 }
 
 // flushErasuresAtStop makes a final attempt to send the queued erasures to the ledger when the node stops, even if ctx
-// is canceled. It logs a warning for each cart that remains queued.
+// is canceled. It logs a warning for each cart that is only queued in memory.
 func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
 	if s.flushErasures(ctx) != nil {
-		for _, id := range slices.Concat(s.erasures.waiting(), s.deletions.waiting(), s.purgedErasures.waiting()) {
+		for _, id := range slices.Concat(s.erasures.unsaved(), s.deletions.unsaved(), s.purgedErasures.unsaved()) {
 			s.warnNotErased(id, "the ledger was unavailable at shutdown")
 		}
-		if len(s.merges.waiting()) > 0 {
+		if len(s.merges.unsaved()) > 0 {
 			s.warnNotRecorded("the ledger was unavailable at shutdown")
 		}
 	}
@@ -181,8 +187,18 @@ func (s *Service) EraseCheckout(ctx context.Context, id ID, options bool) (_ *Ch
 	return s.get(ctx, id, trusted)
 }
 
+// erasureBatch is the number of carts or checkouts that a request erases in one transaction. Each must fit in the timeout of
+// a call, so that every try makes progress.
+const erasureBatch = 100
+
 func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
-	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.EraseCheckouts(ctx, ids, s.now()) })
+	for some := range slices.Chunk(ids, erasureBatch) {
+		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.EraseCheckouts(ctx, some, s.now()) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // closed reports whether it is too late to complete the checkout.
@@ -234,10 +250,8 @@ func (s *Service) erasePurged(ctx context.Context, id rules.ID) (found bool, err
 			ids = append(ids, c.ID)
 		}
 	}
-	for some := range slices.Chunk(ids, batchSize) {
-		if err := s.eraseCheckouts(ctx, some); err != nil {
-			return false, err
-		}
+	if err := s.eraseCheckouts(ctx, ids); err != nil {
+		return false, err
 	}
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		found, err = s.ledger.EraseAbandoned(ctx, id)

@@ -152,7 +152,7 @@ func TestExportAndErasureAfterManyLogins(t *testing.T) {
 	w.route = func(method string) trip { calls[method]++; return prompt(method) }
 	must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))
 	must(r.EraseCustomer(r.ctx, "ada", store.Default))
-	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{1, 2})
+	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{2, 2})
 }
 
 func TestErasureReachesACartInAPartitionedRegion(t *testing.T) {

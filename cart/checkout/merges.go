@@ -7,15 +7,23 @@ import (
 	"cartd/internal/privacy"
 )
 
-// recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger.
-func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge) {
-	switch err := s.recordMerge(ctx, m); {
-	case err == nil:
-	case s.merges.add(m):
-		s.log.Warn("cannot record a merge of customers in the ledger; retrying; repeat the merge if this node crashes first", "error", err)
-	default:
-		s.warnNotRecorded("the queue is full")
+// recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger, so it
+// fails only if neither the queue nor the carts would keep the link through a crash.
+func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge, inCarts bool) error {
+	failure := s.recordMerge(ctx, m)
+	if failure == nil {
+		return nil
 	}
+	err := s.merges.add(m)
+	switch {
+	case !s.survives(err) && !inCarts:
+		return failure
+	case errors.Is(err, errQueueFull):
+		s.warnNotRecorded("the queue is full")
+	default:
+		s.log.Warn("cannot record a merge of customers in the ledger; retrying", "error", failure)
+	}
+	return nil
 }
 
 func (s *Service) recordMerge(ctx context.Context, m privacy.Merge) error {
@@ -31,6 +39,7 @@ func (s *Service) recordMerge(ctx context.Context, m privacy.Merge) error {
 
 // flushMerges sends the queued merges to the ledger. After an error, the unsent ones stay queued.
 func (s *Service) flushMerges(ctx context.Context) error {
+	defer func() { s.logUnsaved(s.merges.trim()) }()
 	for queued := s.merges.waiting(); len(queued) > 0; queued = s.merges.waiting() { // requests flush concurrently
 		m := queued[0]
 		if err := s.recordMerge(ctx, m); err != nil {

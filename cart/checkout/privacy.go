@@ -15,30 +15,34 @@ func (s *Service) Privacy() privacy.Checkouts { return privacyService{s} }
 // privacyService adapts a Service to [privacy.Checkouts], where its methods are documented.
 type privacyService struct{ s *Service }
 
-func (p privacyService) RecordMerge(ctx context.Context, from, into string) {
-	p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()})
+func (p privacyService) RecordMerge(ctx context.Context, from, into string, inCarts bool) error {
+	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()}, inCarts)
 }
 
-func (p privacyService) CartsToExport(ctx context.Context, customer string) ([]store.Listed, error) {
-	var carts []store.Listed
-	var accounts []account
-	err := p.s.forEachAccount(ctx, customer, func(a account) error {
-		carts = slices.DeleteFunc(carts, func(c store.Listed) bool { return a.has(c.ID) })
-		carts = slices.Concat(a.carts, carts)
-		accounts = append(accounts, a)
-		return nil
-	})
-	if err != nil {
-		return nil, err
+func (p privacyService) EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (privacy.Erasure, error) {
+	return p.s.eraseCustomer(ctx, CustomerErasure{Customer: customer, Options: options, Durability: want})
+}
+
+func (p privacyService) Undelivered(ctx context.Context, checkouts []rules.ID) (undelivered []rules.ID, _ error) {
+	for ids := range slices.Chunk(convertIDs[ID](checkouts), batchSize) {
+		err := p.s.callLedger(ctx, p.s.timeout, func(ctx context.Context) error {
+			found, err := p.s.ledger.UndeliveredSales(ctx, ids)
+			undelivered = append(undelivered, convertIDs[rules.ID](found)...)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	carts = slices.DeleteFunc(carts, func(c store.Listed) bool { return wentToAnotherPerson(c, accounts) })
-	separate, err := p.s.separateAmong(ctx, carts)
-	if err != nil {
-		return nil, err
+	return undelivered, nil
+}
+
+func convertIDs[To, From ~[16]byte](ids []From) []To {
+	converted := make([]To, len(ids))
+	for i, id := range ids {
+		converted[i] = To(id)
 	}
-	return slices.DeleteFunc(carts, func(c store.Listed) bool {
-		return rules.KindOf(c.State) != rules.CustomerCart && slices.Contains(separate, c.ID)
-	}), nil
+	return converted
 }
 
 func (p privacyService) Reminders(ctx context.Context, email string) (reminders []privacy.Reminder, err error) {
@@ -56,12 +60,17 @@ func (p privacyService) EraseReminders(ctx context.Context, cart rules.ID) error
 	})
 }
 
-func (p privacyService) EraseCart(ctx context.Context, cart rules.ID) error {
-	return p.s.erase(ctx, "", []rules.ID{cart})
+func (p privacyService) Erase(ctx context.Context, ids privacy.IDs) error {
+	for carts := range slices.Chunk(ids.Carts, erasureBatch) {
+		if err := p.s.erase(ctx, "", carts); err != nil {
+			return err
+		}
+	}
+	return p.s.eraseCheckouts(ctx, convertIDs[ID](ids.Checkouts))
 }
 
-func (p privacyService) EraseOptions(ctx context.Context, checkout [16]byte) error {
-	c, err := p.s.get(ctx, checkout, trusted)
+func (p privacyService) EraseOptions(ctx context.Context, checkout rules.ID) error {
+	c, err := p.s.get(ctx, ID(checkout), trusted)
 	if err != nil || !c.closed(p.s.earliestNow()) {
 		return err
 	}

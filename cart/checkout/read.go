@@ -89,9 +89,8 @@ func (s *Service) authorize(ctx context.Context, h Head, a cart.Access) error {
 	if err != nil {
 		return err
 	}
-	// A checkout that was opened after those sales stays accessible, because the customer may be paying for it.
-	sales, err := s.separateSales(ctx, target, h.Cart)
-	if slices.ContainsFunc(sales, func(sale *Checkout) bool { return sale.ID == h.ID || !h.CreatedAt.After(sale.CompletedAt) }) {
+	login, err := s.loginOf(ctx, target, h.Cart)
+	if login.PrecedesGuestSale(h.facts()) {
 		return rules.ErrNotFound
 	}
 	return err
@@ -152,7 +151,7 @@ type Query struct {
 	Limit    int // must be at least 1 for [Ledger.List]
 
 	OrderID string
-	// Email selects by email address, ignoring case. [Service.List] applies it, so a [Ledger] need not.
+	// Email selects by email address, in any letter case or Unicode form. [Service.List] applies it, so a [Ledger] need not.
 	Email string
 	// CompletedFrom (inclusive) and CompletedBefore (exclusive) select sales by their completion time. If either is set,
 	// the list is ordered by that time.
@@ -241,9 +240,9 @@ func (s *Service) listAll(ctx context.Context, q Query) (all []*Checkout, err er
 // One page of listMatching examines up to searchBatches times searchBatch checkouts.
 const searchBatches, searchBatch = 10, 500
 
-// matches reports whether c passes the filters that a ledger need not apply.
-func (q Query) matches(c *Checkout) bool {
-	sameEmail := c.Email != nil && privacy.SameEmail(*c.Email, q.Email)
+// matches reports whether c passes the filters that a ledger need not apply. emails are the spellings of q.Email.
+func (q Query) matches(c *Checkout, emails privacy.Spellings) bool {
+	sameEmail := c.Email != nil && emails.Has(*c.Email)
 	if q.Email != "" && !sameEmail {
 		return false
 	}
@@ -258,6 +257,7 @@ func (q Query) matches(c *Checkout) bool {
 func (s *Service) listMatching(ctx context.Context, q Query) (page []*Checkout, _ *Position, err error) {
 	limit := cmp.Or(max(q.Limit, 0), defaultPage)
 	q.Limit = searchBatch
+	emails := privacy.SpellingsOf(q.Email)
 	for range searchBatches {
 		var batch []*Checkout
 		batch, q.After, err = s.list(ctx, q)
@@ -265,7 +265,7 @@ func (s *Service) listMatching(ctx context.Context, q Query) (page []*Checkout, 
 			return nil, nil, err
 		}
 		for _, c := range batch {
-			if !q.matches(c) {
+			if !q.matches(c, emails) {
 				continue
 			}
 			if len(page) == limit {

@@ -26,6 +26,7 @@ type fullLedger struct {
 	SelectiveEraser
 	GuestEraser
 	deferringEraser
+	batchReader
 	referenceSetter
 	holdLedger
 	privacyLedger
@@ -45,6 +46,7 @@ func completeLedger(l Ledger, now func() time.Time) fullLedger {
 		SelectiveEraser: optional[SelectiveEraser](l, basic),
 		GuestEraser:     optional[GuestEraser](l, basic),
 		deferringEraser: optional[deferringEraser](l, basic),
+		batchReader:     optional[batchReader](l, basic),
 		referenceSetter: optional[referenceSetter](l, basic),
 		holdLedger:      optional[holdLedger](l, basic),
 		privacyLedger:   optional[privacyLedger](l, basic),
@@ -61,6 +63,7 @@ type fullCarts struct {
 	versioned   Versioned
 	purger      purger
 	customerIDs customerIDs
+	partial     partialEraser
 }
 
 func completeCarts(c Carts) fullCarts {
@@ -70,6 +73,7 @@ func completeCarts(c Carts) fullCarts {
 		versioned:   optional[Versioned](c, nil),
 		purger:      optional[purger](c, nil),
 		customerIDs: optional[customerIDs](c, nil),
+		partial:     optional[partialEraser](c, nil),
 	}
 }
 
@@ -135,6 +139,19 @@ func (l basicLedger) EraseGuests(ctx context.Context, carts []rules.ID, now time
 func (l basicLedger) EraseDeleted(ctx context.Context, carts []rules.ID, _ time.Time) ([]rules.ID, error) {
 	return nil, l.Erase(ctx, "", carts, l.now())
 }
+
+func (l basicLedger) OfCarts(ctx context.Context, carts []rules.ID) (all []Row, _ error) {
+	for _, id := range carts {
+		rows, err := listRows(ctx, Query{Cart: id}, l.List)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rows...)
+	}
+	return all, nil
+}
+
+func (basicLedger) UndeliveredSales(context.Context, []ID) ([]ID, error) { return nil, nil }
 
 func (basicLedger) CheckHolds(context.Context, []hold.Hold, []rules.ID) error {
 	return hold.ErrNoTables

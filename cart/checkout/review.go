@@ -128,11 +128,11 @@ func (s *Service) attribute(ctx context.Context, customerCart *rules.State, gues
 // attributable returns the guest carts that are not kept from the owner of customerCart.
 func (s *Service) attributable(ctx context.Context, customerCart *rules.State, guests []rules.ID) (own []rules.ID, _ error) {
 	for _, id := range guests {
-		sales, err := s.separateSales(ctx, customerCart, id)
+		login, err := s.loginOf(ctx, customerCart, id)
 		if err != nil {
 			return nil, err
 		}
-		if len(sales) == 0 {
+		if !login.HasGuestSale() {
 			own = append(own, id)
 		}
 	}

@@ -72,6 +72,7 @@ func (r Row) Checkout() (*Checkout, error) {
 		return nil, fmt.Errorf("cannot decode checkout %s: %w", r.ID, err)
 	}
 	c := &Checkout{Head: r.Head, Offer: g.Offer, earlierAttempts: r.EarlierAttempts, claim: g.Claim, turns: g.Turns}
+	c.erased = len(r.Personal) == 0
 	c.setPayments(time.Time{})
 	c.setExtensions(gx, px)
 	c.Note, c.Email, c.Metadata = p.Note, p.Email, p.Metadata

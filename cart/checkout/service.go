@@ -57,6 +57,11 @@ type Options struct {
 	// SeparateGuestOrders keeps a guest cart that had a sale before a login out of the customer's export. The customer
 	// cannot read its checkouts up to that sale either.
 	SeparateGuestOrders bool
+	// QueueDir, if not empty, is a directory that keeps merges of customers and a back end's erasures through a crash, while
+	// they wait for the ledger. Only one Service may use it.
+	QueueDir string
+	// DurableQueues makes such a request fail, instead of waiting only in memory, if there is no QueueDir.
+	DurableQueues bool
 
 	AbandonedAfter time.Duration            // time without writes after which a cart is abandoned; 0 disables the search
 	CartJSON       func(*rules.View) []byte // renders an abandoned cart for its webhook; required if AbandonedAfter is set
@@ -78,6 +83,7 @@ type Service struct {
 	scheduler cart.Scheduler
 
 	separateGuestOrders bool
+	durableQueues       bool
 
 	abandonedAfter time.Duration
 	cartJSON       func(*rules.View) []byte
@@ -104,9 +110,12 @@ func New(o Options) *Service {
 		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
-		separateGuestOrders: o.SeparateGuestOrders, usage: o.Usage,
+		separateGuestOrders: o.SeparateGuestOrders, usage: o.Usage, durableQueues: o.DurableQueues,
 	}
 	s.ledger = completeLedger(o.Ledger, s.now)
+	if o.QueueDir != "" {
+		s.loadQueues(o.QueueDir)
+	}
 	return s
 }
 

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 
 	"github.com/spf13/cobra"
 
+	"cartd/api"
 	"cartd/cart/rules"
+	"cartd/internal/base/program"
 )
 
 func customersCommand(environ []string) *cobra.Command {
@@ -19,19 +22,27 @@ func customersCommand(environ []string) *cobra.Command {
 	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error {
 		return checkCustomerID(args[0])
 	}))
+	var e customerEraser
+	erase := eraseCommand(environ, &cobra.Command{
+		Use:   "erase ID",
+		Short: "Permanently erase a customer in all regions",
+		Long: "Erase a customer's carts, the guest carts that were merged into them, and the customer's data in checkouts. This\n" +
+			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
+			"it again.\n\n" +
+			"The command first lists data that may be another person's, which it leaves alone, and warns of paid orders whose\n" +
+			"webhook is undelivered. After that warning, it asks for confirmation if its input is a terminal.\n\n" + idHelp,
+		Args: oneCustomer,
+	}, e.erase)
+	erase.Flags().BoolVar(&e.dryRun, "dry-run", false, "only show what would be erased")
+	erase.Flags().BoolVar(&e.yes, "yes", false, "do not ask for confirmation")
+	program.NoVariable(erase.Flags().Lookup("dry-run"))
+	program.NoVariable(erase.Flags().Lookup("yes"))
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:   "export ID",
 		Short: "Print all of a customer's data as JSON",
 		Long:  "Print a customer's carts, the guest carts that were merged into them, and the customer's checkouts as JSON.\n\n" + idHelp,
 		Args:  oneCustomer,
-	}, exportCustomer), eraseCommand(environ, &cobra.Command{
-		Use:   "erase ID",
-		Short: "Permanently erase a customer in all regions",
-		Long: "Erase a customer's carts, the guest carts that were merged into them, and the customer's data in checkouts. This\n" +
-			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
-			"it again.\n\n" + idHelp,
-		Args: oneCustomer,
-	}, eraseCustomer))
+	}, exportCustomer), erase)
 	return cmd
 }
 
@@ -49,6 +60,10 @@ func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 	if err := c.get(cmd.Context(), customerPath(args[0]), &export); err != nil {
 		return err
 	}
+	var data api.CustomerExport
+	if json.Unmarshal(export, &data) == nil {
+		warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
+	}
 	return printJSON(cmd.OutOrStdout(), export, "  ")
 }
 
@@ -63,15 +78,50 @@ func eraseCommand(environ []string, cmd *cobra.Command, do func(cmd *cobra.Comma
 	})
 }
 
-func eraseCustomer(cmd *cobra.Command, c *apiClient, id, query string) error {
+// customerEraser holds the flags of cartd customers erase.
+type customerEraser struct{ dryRun, yes bool }
+
+// preview shows what the erasure leaves alone or endangers, and returns an error if it must not go ahead. Scripts have always
+// run the command without a confirmation, and data that cannot be exported must still be erased.
+func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) error {
+	var data api.CustomerExport
+	err := c.get(cmd.Context(), customerPath(id), &data)
+	if err != nil && !e.dryRun {
+		fmt.Fprintln(cmd.ErrOrStderr(), "cannot check for undelivered orders:", err)
+		return nil
+	}
+	if err == nil && e.dryRun {
+		err = printMatches(cmd.OutOrStdout(), &api.GuestExport{Carts: data.Carts, Checkouts: data.Checkouts})
+	}
+	if err != nil {
+		return err
+	}
+	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
+	warnOfUndelivered(cmd.ErrOrStderr(), data.UndeliveredCheckoutIDs)
+	input, isFile := cmd.InOrStdin().(*os.File)
+	asks := len(data.UndeliveredCheckoutIDs) > 0 && !e.dryRun && !e.yes && isFile && isTerminal(input)
+	if asks && !confirm(cmd, "Erase the customer anyway?") {
+		return errDeclined
+	}
+	return nil
+}
+
+func (e *customerEraser) erase(cmd *cobra.Command, c *apiClient, id, query string) error {
+	if err := e.preview(cmd, c, id); err != nil || e.dryRun {
+		return err
+	}
 	response, err := c.exchange(cmd.Context(), http.MethodDelete, customerPath(id)+query, http.StatusNoContent)
 	if err != nil {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
+	uncertain := response.header.Get("Cart-Uncertain")
 	switch effect := response.header.Get("Cart-Erasure"); {
 	case effect == "" && query != "":
 		return errors.New("the customer is erased, but the node's release is too old for --erase-options; " +
 			"use cartd checkouts erase after the upgrade")
+	case uncertain != "":
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is erased, except for what may be another person's: %s\n", printable(id), printable(uncertain))
+		return err
 	case effect == "nothing-found":
 		fmt.Fprintln(cmd.ErrOrStderr(), "no cart or checkout was found; unless the customer was erased before, check the id")
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -30,6 +31,28 @@ func TestEraseCommands(t *testing.T) {
 		server.Close()
 		if code != test.code || request != test.request || !strings.Contains(stdout+stderr, test.output) {
 			t.Errorf("%s: sent %s and exited with %d: %s%s", test.args, request, code, stdout, stderr)
+		}
+	}
+}
+
+func TestPreviewOfACustomersErasure(t *testing.T) {
+	const export = `{"checkouts":[{"id":"own"}],"uncertain_checkout_ids":["doubtful"],"undelivered_checkout_ids":["unsent"]}`
+	for flags, stdoutHas := range map[string]string{"--dry-run": "own", "": "except for what may be another person's: doubtful"} {
+		erased := false
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				fmt.Fprint(w, export)
+				return
+			}
+			erased = true
+			w.Header().Set("Cart-Uncertain", "doubtful")
+			w.WriteHeader(http.StatusNoContent)
+		}))
+		code, stdout, stderr := cartd(t, strings.Fields("customers erase ada --url "+server.URL+" "+flags)...)
+		server.Close()
+		warned := strings.Contains(stderr, "cartd checkouts show doubtful") && strings.Contains(stderr, "unsent")
+		if code != 0 || erased != (flags == "") || !warned || !strings.Contains(stdout, stdoutHas) {
+			t.Errorf("%q: erased: %t, exit code %d: %s%s", flags, erased, code, stdout, stderr)
 		}
 	}
 }

@@ -22,7 +22,8 @@ import (
 func guestsCommand(environ []string) *cobra.Command {
 	cmd := parentCommand("guests", "Export or erase a guest's data by email address")
 	const matchHelp = "Email addresses are not verified, so the command first shows the matches and asks for confirmation. Letter case is\n" +
-		"ignored. Customers' carts and checkouts are left out; use cartd customers for those."
+		"ignored, and a domain may be in Unicode or Punycode. Customers' carts and checkouts are left out; use cartd customers\n" +
+		"for those."
 	var g guestCommands
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:     "export EMAIL",
@@ -49,7 +50,10 @@ type guestCommands struct{ yes bool }
 func guestPath(email string) string { return "/v1/guests?email=" + url.QueryEscape(email) }
 
 func (g *guestCommands) export(cmd *cobra.Command, c *apiClient, args []string) error {
-	export, _, err := g.review(cmd, c, args[0], "Export this data?")
+	export, matches, err := review(cmd, c, args[0])
+	if err == nil && matches != nil {
+		err = g.confirm(cmd, "Export this data?")
+	}
 	if err != nil {
 		return err
 	}
@@ -57,8 +61,12 @@ func (g *guestCommands) export(cmd *cobra.Command, c *apiClient, args []string) 
 }
 
 func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query string) error {
-	_, found, err := g.review(cmd, c, email, "Erase this data permanently?")
-	if err != nil || !found {
+	_, matches, err := review(cmd, c, email)
+	if err != nil || matches == nil {
+		return err
+	}
+	warnOfUndelivered(cmd.ErrOrStderr(), matches.UndeliveredCheckoutIDs)
+	if err := g.confirm(cmd, "Erase this data permanently?"); err != nil {
 		return err
 	}
 	path := guestPath(email) + strings.Replace(query, "?", "&", 1)
@@ -69,26 +77,33 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 	return err
 }
 
-// review fetches a guest's export and shows the matches on standard error. If there are any, the user must confirm them.
-func (g *guestCommands) review(cmd *cobra.Command, c *apiClient, email, question string) (export json.RawMessage, found bool, _ error) {
+// review fetches a guest's export and shows the matches on standard error. It returns nil for them if there are none.
+func review(cmd *cobra.Command, c *apiClient, email string) (export json.RawMessage, matches *api.GuestExport, _ error) {
 	if err := c.get(cmd.Context(), guestPath(email), &export); err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
-	var matches api.GuestExport
-	if err := json.Unmarshal(export, &matches); err != nil {
-		return nil, false, err
+	matches = new(api.GuestExport)
+	if err := json.Unmarshal(export, matches); err != nil {
+		return nil, nil, err
 	}
 	if len(matches.Carts)+len(matches.Checkouts)+len(matches.Events) == 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), "no guest has this email address; cartd carts list --email also finds customers")
-		return export, false, nil
+		return export, nil, nil
 	}
-	if err := printMatches(cmd.ErrOrStderr(), &matches); err != nil {
-		return nil, false, err
+	if err := printMatches(cmd.ErrOrStderr(), matches); err != nil {
+		return nil, nil, err
 	}
+	warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
+	return export, matches, nil
+}
+
+var errDeclined = errors.New("nothing was done; answer y, or pass --yes")
+
+func (g *guestCommands) confirm(cmd *cobra.Command, question string) error {
 	if !g.yes && !confirm(cmd, question) {
-		return nil, false, errors.New("nothing was done; answer y, or pass --yes")
+		return errDeclined
 	}
-	return export, true, nil
+	return nil
 }
 
 // printMatches prints a row for each match. Postal addresses help to tell whether all of them are one person's.

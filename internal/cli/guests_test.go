@@ -25,6 +25,8 @@ func TestGuests(t *testing.T) {
 		{"script", "erase --yes --erase-options", "", found, 0, erasure + "&erase_options=true", "is erased", "c1"},
 		{"no match", "erase", "", `{}`, 0, "", "", "no guest"},
 		{"older node", "erase --yes", "", "", 1, "", "", "too old"},
+		{"uncertain", "erase", "n\n", `{"carts":[{}],"uncertain_checkout_ids":["u1"]}`, 1, "", "", "cartd checkouts show u1"},
+		{"undelivered", "erase", "n\n", `{"checkouts":[{}],"undelivered_checkout_ids":["u2"]}`, 1, "", "", "addresses:\n  u2\n\nErase"},
 		{"export", "export", "yes\n", found, 0, "", `"id": "c1"`, "c1"},
 		{"export declined", "export", "n\n", found, 1, "", "", "c1"},
 	} {

@@ -31,6 +31,8 @@ type fullLedger interface {
 	hold.Ledger
 	privacy.Ledger
 	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error)
+	OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error)
+	UndeliveredSales(ctx context.Context, ids []checkout.ID) ([]checkout.ID, error)
 }
 
 func (c *Cluster) ledgerOf(region string) checkout.Ledger {
@@ -63,6 +65,10 @@ func (l *ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 
 func (l *ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
 	return ifReachable(l, func() ([]checkout.Row, error) { return l.fullLedger.List(ctx, q) })
+}
+
+func (l *ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
+	return ifReachable(l, func() ([]checkout.Row, error) { return l.fullLedger.OfCarts(ctx, carts) })
 }
 
 func (l *ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {

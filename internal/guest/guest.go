@@ -1,4 +1,5 @@
-// Package guest finds and erases the data of a shopper who is known only by an email address.
+// Package guest finds and erases the data of a shopper who is known only by an email address. It loads each cart's history,
+// and [privacy.GuestHistory] decides what is the guest's.
 //
 // Anyone can enter any address, so a match never includes a customer's cart or checkout.
 package guest
@@ -7,7 +8,8 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
@@ -24,222 +26,140 @@ type Service struct {
 
 // Data is the stored data of a guest.
 type Data struct {
-	Carts     []store.Listed   // without the details of other guests' orders
-	Removed   []rules.LineView // the lines that have left Carts, unless another guest may have ordered them
+	Carts     []store.Listed // without the contents that may be another person's
 	Checkouts []*checkout.Checkout
 	Reminders []privacy.Reminder
+	Uncertain privacy.IDs // neither exported nor erased
 
-	// exclusive lists the carts, stored or purged, that have no order of another person. Only those can be erased whole.
-	exclusive []rules.ID
-	// toErase lists the stored carts with any of the guest's data. Their states omit the personal registers that must stay.
-	toErase []store.Listed
+	exclusive []rules.ID     // the carts, stored or purged, that can be erased whole
+	parts     []store.Listed // the guest's parts of the other carts
 }
 
 // Empty reports whether nothing was found.
 func (d Data) Empty() bool { return len(d.Carts)+len(d.Checkouts)+len(d.Reminders) == 0 }
 
-// Find returns all data of the guest with an email address.
+// Affected returns the carts and checkouts that an erasure changes. A cart may be listed repeatedly.
+func (d Data) Affected() (ids privacy.IDs) {
+	ids.Carts = slices.Clone(d.exclusive)
+	for _, c := range d.parts {
+		ids.Carts = append(ids.Carts, c.ID)
+	}
+	for _, c := range d.Checkouts {
+		ids.Carts, ids.Checkouts = append(ids.Carts, c.Cart), append(ids.Checkouts, rules.ID(c.ID))
+	}
+	return ids
+}
+
+// Find returns all data of the guest with an email address. Its round trips to the ledger do not grow with each cart.
 func (s Service) Find(ctx context.Context, email string) (d Data, err error) {
 	if email == "" { // the lists would match everyone
 		return Data{}, &rules.Error{Reason: rules.Invalid, Pointer: "/email", Detail: "the parameter email is required"}
 	}
-	ids, err := s.search(ctx, email)
+	found, err := s.load(ctx, email)
 	if err != nil {
 		return Data{}, err
 	}
-	matches, err := s.listCheckouts(ctx, checkout.Query{Email: email})
-	if err != nil {
-		return Data{}, err
-	}
-	for _, c := range matches {
-		if c.Customer == "" {
-			ids = append(ids, c.Cart)
-		}
-	}
-	if s.Checkouts != nil {
-		d.Reminders, err = s.Checkouts.Privacy().Reminders(ctx, email)
-		if err != nil {
-			return Data{}, err
-		}
-	}
-	for _, r := range d.Reminders {
-		ids = append(ids, r.Cart)
-	}
-	for i, id := range ids {
-		if slices.Contains(ids[:i], id) {
-			continue
-		}
-		if err := s.addCart(ctx, &d, id, email); err != nil {
+	spellings := privacy.SpellingsOf(email)
+	for _, c := range found {
+		if err := d.add(c, c.history().Share(spellings)); err != nil {
 			return Data{}, err
 		}
 	}
 	return d, nil
 }
 
-// addCart adds the guest's part of a cart and of its checkouts to d.
-func (s Service) addCart(ctx context.Context, d *Data, id rules.ID, email string) error {
-	state, err := s.inspect(ctx, id)
-	if err != nil {
-		return err
+func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
+	for _, r := range c.reminders {
+		if share.Hides {
+			r.Data, err = withoutDetails(r.Data)
+			if err != nil {
+				return err
+			}
+		}
+		d.Reminders = append(d.Reminders, r)
 	}
-	if state != nil && rules.KindOf(state) == rules.CustomerCart {
+	if c.isCustomerCart() {
 		return nil
 	}
-	all, err := s.listCheckouts(ctx, checkout.Query{Cart: id})
-	if err != nil {
-		return err
+	for _, own := range c.checkouts {
+		if slices.Contains(share.Checkouts, rules.ID(own.ID)) {
+			d.Checkouts = append(d.Checkouts, own)
+		}
 	}
-	login, err := s.loginTime(ctx, id, state)
-	if err != nil {
-		return err
+	d.Uncertain.Carts = append(d.Uncertain.Carts, share.Uncertain.Carts...)
+	d.Uncertain.Checkouts = append(d.Uncertain.Checkouts, share.Uncertain.Checkouts...)
+	if share.Visible != nil {
+		d.Carts = append(d.Carts, store.Listed{ID: c.id, State: share.Visible})
 	}
-	own, othersOrders := splitCheckouts(all, email, login)
-	var current string
-	if state != nil {
-		current = privacy.EmailOf(state)
-	}
-	// A cart from which the guest has removed the email address is still hers, and may have her street.
-	toOtherGuest := current != "" && !privacy.SameEmail(current, email)
-	toCustomer := !login.IsZero() && !slices.ContainsFunc(own, func(c *checkout.Checkout) bool { return c.Email != nil })
-	passedOn := toOtherGuest || toCustomer
-	if passedOn || othersOrders {
-		own = slices.DeleteFunc(own, func(c *checkout.Checkout) bool { return c.Email == nil }) // it could be anyone's
-	} else {
-		d.exclusive = append(d.exclusive, id)
-	}
-	d.Checkouts = append(d.Checkouts, own...)
-	switch {
-	case state == nil:
-	case passedOn:
-		d.addFormerCart(id, state, own)
-	default:
-		d.addCurrentCart(id, state, ordersOfOtherGuests(all, email))
+	if share.Exclusive {
+		d.exclusive = append(d.exclusive, c.id)
+	} else if share.Part != nil {
+		d.parts = append(d.parts, store.Listed{ID: c.id, State: share.Part})
 	}
 	return nil
-}
-
-// splitCheckouts returns those of a cart's checkouts that may be the guest's, and reports whether another person has an order
-// among the rest. A login, unless its time is zero, gives the customer every checkout since the last sale before it.
-func splitCheckouts(all []*checkout.Checkout, email string, login time.Time) (own []*checkout.Checkout, othersOrders bool) {
-	for _, c := range all {
-		precedesGuestSale := slices.ContainsFunc(all, func(sale *checkout.Checkout) bool {
-			return sale.State == checkout.Completed && !sale.CompletedAt.After(login) && !c.CreatedAt.After(sale.CompletedAt)
-		})
-		wentToCustomer := !login.IsZero() && !precedesGuestSale
-		switch {
-		case c.Customer != "", wentToCustomer:
-			othersOrders = true
-		case c.Email == nil, privacy.SameEmail(*c.Email, email):
-			own = append(own, c)
-		case isOrder(c): // an unpaid one may just have her address with a typo
-			othersOrders = true
-		}
-	}
-	return own, othersOrders
-}
-
-// inspect returns a cart, or nil if it is erased or purged.
-func (s Service) inspect(ctx context.Context, id rules.ID) (*rules.State, error) {
-	state, err := s.Carts.Inspect(ctx, id, cart.Access{Trusted: true}, nil)
-	if errors.Is(err, rules.ErrNotFound) {
-		return nil, nil
-	}
-	return state, err
-}
-
-// loginTime returns when a cart, whose state may be nil, was merged into an existing customer's, or the zero time.
-func (s Service) loginTime(ctx context.Context, id rules.ID, state *rules.State) (time.Time, error) {
-	if state == nil || rules.KindOf(state) != rules.MergedCart {
-		return time.Time{}, nil
-	}
-	into, _ := rules.MergedInto(state)
-	target, err := s.inspect(ctx, into)
-	if target == nil {
-		return time.Time{}, err
-	}
-	if login, ok := rules.LoginTime(target, id); ok {
-		return login, nil
-	}
-	return state.Lifetime.Updated.Time(), nil // the login is normally the last write
-}
-
-func (s Service) listCheckouts(ctx context.Context, q checkout.Query) (all []*checkout.Checkout, err error) {
-	for more := s.Checkouts != nil; more; more = q.After != nil {
-		var page []*checkout.Checkout
-		page, q.After, err = s.Checkouts.List(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, page...)
-	}
-	return all, nil
-}
-
-func (s Service) search(ctx context.Context, email string) (ids []rules.ID, _ error) {
-	q := cart.Search{Email: email}
-	for more := true; more; more = q.Cursor != "" {
-		page, err := s.Carts.List(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range page.Carts {
-			ids = append(ids, c.ID)
-		}
-		q.Cursor = page.Next
-	}
-	return ids, nil
 }
 
 // Erase erases the result of [Service.Find]. With options, closed checkouts also lose their line options. After an error,
-// the caller must repeat both calls. The steps are ordered so that Find still returns whatever remains.
+// the caller must repeat both calls. The steps are ordered so that Find still returns whatever remains, and a repeat skips
+// what is done.
 func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Durability) error {
+	// This precedes the options, because lines without them have other ids, and would no longer count as sold.
+	err := forEach(ctx, storeCalls, d.parts, func(ctx context.Context, part store.Listed) error {
+		_, err := s.Carts.ClearPersonal(ctx, part, want)
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	if options {
-		if err := s.eraseOptions(ctx, d.Checkouts); err != nil {
+		if err := forEach(ctx, ledgerCalls, d.Checkouts, s.eraseOptions); err != nil {
 			return err
 		}
 	}
-	for _, c := range d.toErase {
-		if err := s.eraseCart(ctx, d, c, want); err != nil {
-			return err
-		}
+	err = forEach(ctx, storeCalls, d.exclusive, func(ctx context.Context, id rules.ID) error { return s.Carts.EraseGuest(ctx, id, want) })
+	if err != nil || s.Checkouts == nil {
+		return err
 	}
-	if s.Checkouts == nil {
+	return s.eraseLedger(ctx, d)
+}
+
+func (s Service) eraseOptions(ctx context.Context, c *checkout.Checkout) error {
+	if !hasOptions(c) {
 		return nil
 	}
+	err := s.Checkouts.Privacy().EraseOptions(ctx, rules.ID(c.ID))
+	if errors.Is(err, checkout.ErrNotFound) { // it was purged meanwhile
+		return nil
+	}
+	return err
+}
+
+func (s Service) eraseLedger(ctx context.Context, d Data) error {
 	ledger := s.Checkouts.Privacy()
-	for _, id := range d.exclusive {
-		if err := ledger.EraseCart(ctx, id); err != nil {
-			return err
-		}
-	}
+	var reminded []rules.ID
 	for _, r := range d.Reminders {
-		if err := ledger.EraseReminders(ctx, r.Cart); err != nil {
-			return err
+		if !slices.Contains(d.exclusive, r.Cart) {
+			reminded = append(reminded, r.Cart)
 		}
 	}
-	for _, c := range d.Checkouts {
-		const withOptions = false
-		_, err := s.Checkouts.EraseCheckout(ctx, c.ID, withOptions)
-		if err != nil && !errors.Is(err, checkout.ErrNotFound) { // it may have been purged meanwhile
-			return err
-		}
+	if err := forEach(ctx, ledgerCalls, reminded, ledger.EraseReminders); err != nil {
+		return err
 	}
-	return nil
+	return ledger.Erase(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: d.Affected().Checkouts})
 }
 
-// eraseCart erases a cart. It only clears one with another person's order, because a tombstone would erase that order too.
-func (s Service) eraseCart(ctx context.Context, d Data, c store.Listed, want store.Durability) error {
-	if slices.Contains(d.exclusive, c.ID) {
-		return s.Carts.EraseGuest(ctx, c.ID, want)
-	}
-	return s.Carts.ClearPersonal(ctx, c, want)
-}
+// The numbers of concurrent calls. The ledger's few connections also serve sales.
+const storeCalls, ledgerCalls = 16, 4
 
-func (s Service) eraseOptions(ctx context.Context, checkouts []*checkout.Checkout) error {
-	for _, c := range checkouts {
-		if err := s.Checkouts.Privacy().EraseOptions(ctx, c.ID); err != nil {
-			return err
+// forEach calls f for the items, up to limit at a time, until a call fails.
+func forEach[T any](ctx context.Context, limit int, items []T, f func(context.Context, T) error) error {
+	calls, failed := errgroup.WithContext(context.WithoutCancel(ctx))
+	calls.SetLimit(limit)
+	for _, item := range items {
+		if failed.Err() != nil {
+			break
 		}
+		calls.Go(func() error { return f(ctx, item) })
 	}
-	return nil
+	return calls.Wait()
 }

@@ -110,7 +110,10 @@ func (n *Node) startSales() *checkout.Service {
 	o := checkout.Options{
 		Carts: n.service, Ledger: c.Hooks.Ledger, TTL: c.Checkout.TTL, Region: c.Cluster.Region, CartJSON: api.CartJSON, Logger: n.log,
 		Timeout: c.Checkout.LedgerTimeout, Quotes: n.pricing.quotes, SeparateGuestOrders: c.Checkout.SeparateGuestOrders,
-		Usage: n.pricing.usage,
+		Usage: n.pricing.usage, DurableQueues: true,
+	}
+	if c.usesDataDir() {
+		o.QueueDir = c.DataDir
 	}
 	if n.region != nil && c.DatabaseURL == "" { // each node searches its own file for abandoned carts
 		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)

@@ -8,34 +8,19 @@ import (
 	"cartd/cart/rules"
 )
 
-// emailRegister is the register that [rules.View.Email] reads. A view is too expensive to build for every saved cart.
-const emailRegister = "e"
-
 // EmailOf returns a cart's email address, or "" if it has none.
 func EmailOf(s *rules.State) string {
 	email, _ := s.Registers.Get(emailRegister)
 	return email
 }
 
-// IsPersonal reports whether a cart's register holds its email address or another personal detail.
-func IsPersonal(register string) bool { return register == emailRegister || IsDetail(register) }
-
-// IsDetail reports whether a cart's register holds a postal address, its note or metadata.
-func IsDetail(register string) bool {
-	switch register {
-	case "sa", "ba", "n":
-		return true
-	}
-	return strings.HasPrefix(register, "m.")
-}
-
-// SameEmail reports whether two addresses differ at most in letter case and surrounding white space.
-func SameEmail(a, b string) bool { return strings.EqualFold(rules.Trim(a), rules.Trim(b)) }
+// SameSpelling reports whether two addresses differ at most in letter case and surrounding white space.
+func SameSpelling(a, b string) bool { return strings.EqualFold(rules.Trim(a), rules.Trim(b)) }
 
 // EmailHash stands for an address in an index. Hashes can collide, so a search must also compare the addresses.
 type EmailHash [8]byte
 
-// HashEmail returns equal hashes for addresses that are the [SameEmail]. Hashes are stored, so it must never change.
+// HashEmail returns equal hashes for addresses that are the [SameSpelling]. Hashes are stored, so it must never change.
 func HashEmail(email string) EmailHash {
 	sum := sha256.Sum256([]byte(strings.Map(foldCase, rules.Trim(email))))
 	return EmailHash(sum[:])

@@ -13,9 +13,39 @@ func TestHashEmail(t *testing.T) {
 	emails := []string{"zoë@shop.example", " ZOË@Shop.example\n", "zoe@shop.example", "οδός@shop.example", "ΟΔΌΣ@shop.example"}
 	for _, a := range emails {
 		for _, b := range emails {
-			if equal := HashEmail(a) == HashEmail(b); equal != SameEmail(a, b) {
-				t.Errorf("the hashes of %q and %q disagree with SameEmail", a, b)
+			if equal := HashEmail(a) == HashEmail(b); equal != SameSpelling(a, b) {
+				t.Errorf("the hashes of %q and %q disagree with SameSpelling", a, b)
 			}
 		}
+	}
+}
+
+func TestSpellings(t *testing.T) {
+	people := [][]string{
+		{"ada@müller.example", "ADA@MÜLLER.example", "ada@mu\u0308ller.example", "ada@xn--mller-kva.example", "ada@XN--MLLER-KVA.example"},
+		{"zoë@müller.example", "zoe\u0308@müller.example", "ZOË@xn--mller-kva.example", "zoe\u0308@mu\u0308ller.example"},
+		{"ada@straße.example", "ada@xn--strae-oqa.example"},
+		{"ada@strasse.example"},
+		{"ada@muller.example"},
+		{"ada@xn--muller-.example"}, // malformed, although it decodes to the previous domain
+		{"a.da@muller.example"},
+		{"ada+shop@muller.example"},
+		{"zoe@müller.example"},
+		{"ada"},
+		{"ada@"},
+	}
+	for i, person := range people {
+		for _, asked := range person {
+			for k, other := range people {
+				for _, stored := range other {
+					if got := SpellingsOf(asked).Has(stored); got != (i == k) {
+						t.Errorf("a search for %q finds %q: %t", asked, stored, got)
+					}
+				}
+			}
+		}
+	}
+	if s := SpellingsOf("ada shop@muller.example"); len(s) != 2 || !s.Has("ada+shop@muller.example") {
+		t.Errorf("an unescaped plus gives %q", s)
 	}
 }

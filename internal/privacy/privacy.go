@@ -1,4 +1,9 @@
-// Package privacy declares what the stores, the ledger and the services share to find, export and erase a person's data.
+// Package privacy decides whose data a cart or checkout is, and declares what the stores, the ledger and the services share to
+// find, export and erase that data.
+//
+// The services load a history, ask it, and act. [GuestHistory] decides for an email address, and [CustomerHistory] for a
+// customer id. Both are pure. If the [Owner] is uncertain, an export reveals nothing, an erasure destroys nothing, and both
+// report the id, so that staff can decide.
 package privacy
 
 import (
@@ -39,24 +44,43 @@ type Ledger interface {
 	Reminders(ctx context.Context, email string) ([]Reminder, error)
 }
 
+// IDs names carts and checkouts.
+type IDs struct{ Carts, Checkouts []rules.ID }
+
+// Empty reports whether there are no ids.
+func (ids IDs) Empty() bool { return len(ids.Carts)+len(ids.Checkouts) == 0 }
+
+// Erasure is the result of erasing a person.
+type Erasure struct {
+	Reached   store.Reached
+	Affected  IDs // may have duplicates; set even if the erasure fails, because some may be erased
+	Uncertain IDs // left unchanged
+}
+
 // Checkouts is the part of the checkout service that exports and erasures need.
 type Checkouts interface {
 	// RecordMerge makes the exports and erasures of the customer into cover the customer from. While the ledger is
-	// unavailable, it retries in the background.
-	RecordMerge(ctx context.Context, from, into string)
+	// unavailable, it retries in the background. It returns an error if a crash could then lose the link. inCarts says that
+	// merged carts also record it.
+	RecordMerge(ctx context.Context, from, into string, inCarts bool) error
 
-	// CartsToExport returns the carts of a customer and of the ids that were merged into that customer.
-	CartsToExport(ctx context.Context, customer string) ([]store.Listed, error)
+	// EraseCustomer erases a customer, and the ids that were merged into that customer. With options, the checkouts that can
+	// no longer be completed also lose their line options. After an error, the caller must repeat the call.
+	EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (Erasure, error)
 
 	// Reminders is like [Ledger.Reminders].
 	Reminders(ctx context.Context, email string) ([]Reminder, error)
+
+	// Undelivered returns those of the checkouts whose checkout.completed event has not been delivered.
+	Undelivered(ctx context.Context, checkouts []rules.ID) ([]rules.ID, error)
 
 	// EraseReminders deletes the reminders of a guest cart.
 	EraseReminders(ctx context.Context, cart rules.ID) error
 
 	// EraseOptions removes the line options of a checkout, unless it can still be completed.
-	EraseOptions(ctx context.Context, checkout [16]byte) error
+	EraseOptions(ctx context.Context, checkout rules.ID) error
 
-	// EraseCart removes the personal data of an erased guest cart from the ledger, without waiting for a payment.
-	EraseCart(ctx context.Context, cart rules.ID) error
+	// Erase removes the personal data of checkouts, and of all checkouts and reminders of erased guest carts. It does not wait
+	// for a payment.
+	Erase(ctx context.Context, ids IDs) error
 }

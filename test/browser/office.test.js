@@ -135,6 +135,31 @@ inBrowser('a cart that was merged at a login is not offered for a guest’s eras
   await expectText(page.getByRole('dialog'), /Nothing belongs to this guest/);
 });
 
+inBrowser('the preview of an erasure lists an uncertain order, which staff can erase by itself', desktop, async (page) => {
+  const cart = await fillCart({ shipping_address: address });
+  const uncertain = await startPayment(cart, 'pi_11');
+  await complete(uncertain, 'A-1050');
+  await backEnd('PATCH', `/v1/carts/${cart}`, { email: 'noor@xn--mller-kva.example' });
+  await page.route('**/v1/guests?email=*', async (route) => { // this node has no webhook
+    if (route.request().method() !== 'GET') return route.continue();
+    const response = await route.fetch();
+    return route.fulfill({ response, json: { ...(await response.json()), undelivered_checkout_ids: [uncertain] } });
+  });
+
+  await signIn(page, keys.admin);
+  await search(page, 'noor@müller.example');
+  await click(page, 'Erase');
+  await expectText(page.getByRole('group', { name: 'Undelivered orders' }), /has not received these paid orders/);
+  await checkAccessibility(page, 'office-uncertain');
+  await page.getByRole('group', { name: 'Uncertain owner' }).getByRole('link', { name: uncertain }).click();
+  await expectText(region(page, 'Shopper'), /Lindenstraße 12/);
+  await click(page, 'Erase…');
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the checkout');
+  await expectText(page.getByRole('status'), /The checkout was erased/);
+  assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${uncertain}`)), /Lindenstraße/);
+});
+
 inBrowser('abandoned carts are paged, and summed by currency', desktop, async (page) => {
   const line = { sku: 'TEA', unit_price: { amount: 500, currency: 'JPY' } };
   await backEnd('POST', '/v1/carts', { currency: 'USD' });

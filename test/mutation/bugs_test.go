@@ -272,7 +272,7 @@ var customerBugs = []bug{
 	},
 	{
 		"keep a guest cart that was merged into an erased cart", "cart",
-		"_, err := m.eraseGuest(ctx, id, want)", "var err error",
+		"_, err := m.eraseGuest(ctx, id, store.Listed{ID: into, State: target}, want)", "var err error",
 		[]string{"resurfaced"},
 		"",
 	},

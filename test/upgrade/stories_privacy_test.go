@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"crypto/rand"
+	"slices"
 	"strings"
 	"sync"
 
@@ -53,5 +54,27 @@ func (s *shop) guestIsErasedByEmail() func() {
 		erase()
 		s.awaitErased(p, api.CheckoutStateOpen)
 		awaitExport("nothing", 0)
+	}
+}
+
+// guestIsErasedFromASharedCart checks that the next release can use a guest cart from which an erasure has dropped a line.
+func (s *shop) guestIsErasedFromASharedCart() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.payOnSecondAttempt(p)
+	s.awaitQuantities(p.cart, nil)
+	email := rand.Text() + "@shop.example"
+	path := "/v1/guests?email=" + email
+	added := s.node().Insist("POST", p.cart.Path()+"/line-items", `{"sku":"RING","options":{"engraving":"For Zed"}}`, p.cart.As...)
+	s.node().Insist("PATCH", p.cart.Path(), `{"email":"`+email+`"}`, slices.Concat(contextOf(added), p.cart.As)...)
+	harness.Await(s.t, "the guest is erased", func() bool {
+		return s.succeed("DELETE", path, "", s.Office...).Header.Get("Cart-Erasure") == "erased"
+	})
+	return func() {
+		s.node().Insist("DELETE", p.cart.Path()+"/line-items", "", p.cart.As...) // release 0.4.0 leaves the line
+		s.awaitQuantities(p.cart, nil)
+		s.node().Operate(p.cart, "add", "TEE", 1)
+		s.awaitQuantities(p.cart, harness.Quantities{"TEE": 1})
+		s.node().Insist("DELETE", p.cart.Path()+"/line-items", "", p.cart.As...)
+		s.wantSold(p, 2)
 	}
 }

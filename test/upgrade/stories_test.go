@@ -35,6 +35,7 @@ var stories = []story{
 	(*shop).guestChangesEmail,
 	(*shop).customersAreMerged,
 	(*shop).guestIsErasedByEmail,
+	(*shop).guestIsErasedFromASharedCart,
 	(*shop).customerIsErased,
 	(*shop).customerIsErasedLater,
 	(*shop).guestDeletesAfterSale,

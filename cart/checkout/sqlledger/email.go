@@ -62,16 +62,21 @@ func withoutTrailer(personal []byte) []byte {
 
 // emailCandidates is [Ledger.candidates] for an email address.
 func (l *Ledger) emailCandidates(ctx context.Context, email string) (_ []checkout.ID, complete bool, _ error) {
-	hash := privacy.HashEmail(email)
-	args := Args{"hash": hash[:], "limit": int64(maxCandidates)}
+	args := Args{"limit": int64(maxCandidates)}
 	var t Transaction
 	indexed := t.add(args, "SELECT 1 WHERE "+hasEmailIndex)
-	hashed := t.add(args, selectHashed)
-	unhashed := t.add(args, selectUnhashed)
+	t.add(args, selectUnhashed)
+	for _, spelling := range privacy.SpellingsOf(email) {
+		hash := privacy.HashEmail(spelling)
+		t.add(Args{"hash": hash[:], "limit": int64(maxCandidates)}, selectHashed)
+	}
 	if err := l.db.Run(ctx, t); err != nil {
 		return nil, false, err
 	}
-	ids := asIDs[checkout.ID](slices.Concat(hashed.Rows, unhashed.Rows))
+	var ids []checkout.ID
+	for _, found := range t[1:] {
+		ids = append(ids, asIDs[checkout.ID](found.Rows)...)
+	}
 	return ids, indexed.yielded() && len(ids) < maxCandidates, nil
 }
 
@@ -107,16 +112,23 @@ func (l *Ledger) Reminders(ctx context.Context, email string) (reminders []priva
 	if l.notCreated() {
 		return nil, nil
 	}
-	pattern := "%" + strings.ToLower(unportable.ReplaceAllString(email, "%")) + "%"
-	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"pattern": pattern},
-		"SELECT "+eventColumns+", body FROM cartd_ledger_outbox WHERE body IS NOT NULL AND customer IS NULL AND "+
-			dialect.MayBeLike("body", "@pattern")+" ORDER BY occurred_at, subject")
+	spellings := privacy.SpellingsOf(email)
+	args := Args{}
+	var likes []string
+	for i, spelling := range spellings {
+		name := "pattern" + string(rune('a'+i))
+		args[name] = "%" + strings.ToLower(unportable.ReplaceAllString(spelling, "%")) + "%"
+		likes = append(likes, dialect.MayBeLike("body", "@"+name))
+	}
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), args,
+		"SELECT "+eventColumns+", body FROM cartd_ledger_outbox WHERE body IS NOT NULL AND customer IS NULL AND ("+
+			strings.Join(likes, " OR ")+") ORDER BY occurred_at, subject")
 	for _, r := range rows {
 		event, body := asEvent(r), as[[]byte](r[len(r)-1])
 		var cart struct {
 			Email string `json:"email"`
 		}
-		if json.Unmarshal(body, &cart) == nil && privacy.SameEmail(cart.Email, email) {
+		if json.Unmarshal(body, &cart) == nil && spellings.Has(cart.Email) {
 			reminders = append(reminders, privacy.Reminder{ID: event.ID, Cart: event.Cart, Data: body})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/privacy"
 )
 
 // UsedElsewhere reports whether something other than the store has erased one of the given cart ids.
@@ -123,7 +124,7 @@ func (m *Manager) eraseGeneration(
 			return nil, err
 		}
 		return sched.Map(m.scheduler(), limit, ids, func(id rules.ID) (erasure, error) {
-			e, err := m.eraseCart(ctx, id, want)
+			e, err := m.eraseCart(ctx, id, want, nil)
 			e.repeated = e.repeated || marked
 			return e, err
 		})
@@ -136,20 +137,18 @@ func (m *Manager) eraseWithMarker(
 	ctx context.Context, customer string, markerID rules.ID, ids []rules.ID, limit int, want store.Durability,
 ) ([]erasure, error) {
 	// Once the marker exists, any node may erase a cart as a stray. Its guest carts must still become as durable as wanted.
-	guests := make(map[rules.ID][]rules.ID)
+	before := make(map[rules.ID]*crdt.State)
 	if want != store.Default {
 		states, err := m.peekAll(ctx, customer, ids)
 		if err != nil {
 			return nil, err
 		}
 		for i, state := range states {
-			if state != nil {
-				guests[ids[i]] = rules.Guests(state, time.Time{})
-			}
+			before[ids[i]] = state
 		}
 	}
 	// The marker comes first, so that a cart that the search misses finds it. Other regions confirm it with the carts.
-	marker, err := m.eraseCart(ctx, markerID, want.WithRegions(0))
+	marker, err := m.eraseCart(ctx, markerID, want.WithRegions(0), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +159,7 @@ func (m *Manager) eraseWithMarker(
 		if state, err := m.o.Carts.Peek(ctx, customer, id); state == nil && id != markerID {
 			return nil, err
 		}
-		e, err := m.eraseCart(ctx, id, want, guests[id]...)
+		e, err := m.eraseCart(ctx, id, want, before[id])
 		return &e, err
 	})
 	if err != nil {
@@ -182,9 +181,9 @@ func (m *Manager) eraseWithMarker(
 
 var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "this node cannot confirm yet that the cart is durable; retry"}
 
-// eraseCart erases a customer cart and its guest carts. If the cart does not exist, it only leaves a tombstone. guests
-// are the guest carts that it had earlier, in case it has been erased since.
-func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durability, guests ...rules.ID) (erasure, error) {
+// eraseCart erases a customer cart and its guest carts. If the cart does not exist, it only leaves a tombstone. earlier
+// is nil, or a state that lists the guest carts in case the cart has been erased since.
+func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durability, earlier *crdt.State) (erasure, error) {
 	created, reached, err := m.o.Carts.CreateTombstone(ctx, id, want)
 	if err != nil || created {
 		return erasure{Reached: reached}, err
@@ -193,12 +192,14 @@ func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durabil
 	if state == nil {
 		return erasure{}, cmp.Or[error](err, errNotVisible)
 	}
-	if !state.Erased {
-		guests = rules.Guests(state, time.Time{})
+	into := store.Listed{ID: id, State: state}
+	if state.Erased && earlier != nil {
+		into.State = earlier
 	}
+	guests := rules.Guests(into.State, time.Time{})
 	// The guest carts go first, because only the customer cart lists them.
 	_, err = sched.Map(m.scheduler(), sched.FanOut, guests, func(guest rules.ID) (store.Reached, error) {
-		return m.eraseGuest(ctx, guest, want)
+		return m.eraseGuest(ctx, guest, into, want)
 	})
 	if err != nil {
 		return erasure{}, err
@@ -207,10 +208,14 @@ func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durabil
 	return erasure{reached, state.Erased}, err
 }
 
-func (m *Manager) eraseGuest(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
+// eraseGuest erases a cart that was merged into another, unless it is a customer's cart that has been used again since.
+func (m *Manager) eraseGuest(ctx context.Context, id rules.ID, into store.Listed, want store.Durability) (store.Reached, error) {
 	state, err := m.o.Carts.Peek(ctx, "", id)
 	if state == nil { // the carts of old logins have been purged
 		return store.Reached{}, err
+	}
+	if privacy.UsedAgain(state, into) {
+		return store.Reached{}, nil
 	}
 	if m.o.GuestErased != nil && !state.Erased {
 		if err := m.o.GuestErased(ctx, id); err != nil {

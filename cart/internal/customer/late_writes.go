@@ -176,7 +176,7 @@ func (m *Manager) carryOver(ctx context.Context, id rules.ID, guest *crdt.State,
 	case target == nil:
 		return rules.ErrNotFound
 	case target.Erased:
-		_, err := m.eraseGuest(ctx, id, want)
+		_, err := m.eraseGuest(ctx, id, store.Listed{ID: into, State: target}, want)
 		return err
 	case rules.Holds(target, guest) && want == store.Default: // otherwise Amend waits until the cart is saved
 		return nil

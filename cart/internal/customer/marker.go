@@ -65,7 +65,7 @@ func (m *Manager) eraseIfMarked(ctx context.Context, id rules.ID, customer, curr
 			return true, err
 		}
 	}
-	_, err := m.eraseCart(ctx, id, want)
+	_, err := m.eraseCart(ctx, id, want, nil)
 	return true, err
 }
 

@@ -51,7 +51,7 @@ func Matches(s *crdt.State, q store.Query) bool {
 	if s == nil || s.Erased || rules.KindOf(s) != q.Kind {
 		return false
 	}
-	return q.Email == "" || privacy.SameEmail(privacy.EmailOf(s), q.Email)
+	return q.Email == "" || privacy.SameSpelling(privacy.EmailOf(s), q.Email)
 }
 
 // Span is the range of positions strictly between Low and High.

@@ -2,8 +2,9 @@
 // One checkout, with its total, payments and holds.
 import { html } from '../vendor/html.js';
 import { Sums } from '../cart/quote.js';
-import { request } from './api.js';
+import { request, session } from './api.js';
 import { lineRow, Metadata, Shopper } from './contents.js';
+import { EraseCheckout } from './erase-checkout.js';
 import { useLoad } from './loading.js';
 import { amount, Facts, Heading, isStuck, link, Section, status, text, time } from './parts.js';
 import { StuckPayment } from './stuck-payment.js';
@@ -14,7 +15,9 @@ import { Table } from './tables.js';
 export function CheckoutView(/** @type {{ id: string }} */ { id }) {
   const { value, placeholder } = useLoad((signal) => request('GET', `/v1/checkouts/${id}`, { signal }));
   return html`
-    <${Heading} title="Checkout" about=${html`<code>${id}</code>`} />
+    <${Heading} title="Checkout" about=${html`<code>${id}</code>`}>
+      ${value && session.value?.isAdmin && html`<${EraseCheckout} id=${id} />`}
+    <//>
     ${value ? html`<${Details} checkout=${value} />` : placeholder}`;
 }
 

@@ -12,7 +12,15 @@ import { Table } from './tables.js';
 /** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
 /** @import { Query } from './api.js' */
 /** @typedef {{ kind: 'customer' | 'guest', name: string, path: string, query?: Query }} Person */
-/** @typedef {{ carts: Cart[], checkouts: Checkout[], events?: unknown[] }} PersonalData */
+/**
+ * @typedef {object} PersonalData
+ * @property {Cart[]} carts
+ * @property {Checkout[]} checkouts
+ * @property {unknown[]} [events]
+ * @property {string[]} [uncertain_checkout_ids]
+ * @property {string[]} [uncertain_cart_ids]
+ * @property {string[]} [undelivered_checkout_ids]
+ */
 
 /** Returns the distinct owners of carts and checkouts. A guest is known only by email. */
 export function peopleIn(/** @type {(Cart | Checkout)[]} */ records) {
@@ -49,6 +57,7 @@ function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { per
   /** @type {PersonalData} */
   const { carts, checkouts, events = [] } = value;
   if (carts.length + checkouts.length + events.length === 0) {
+    if (countUncertain(value) > 0) return html`<${Uncertain} data=${value} />`;
     return html`<p>Nothing belongs to this ${person.kind}. A cart that was merged at a login is exported and erased with its customer.</p>`;
   }
   const rows = [
@@ -63,7 +72,25 @@ function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { per
     <p><strong>${text(person.name)}</strong> has ${counted(carts.length, 'cart')} and ${counted(checkouts.length, 'checkout')}.</p>
     <${Table} rows=${rows} />
     <p class="hint">Emails are not verified. Check that these all belong to the person who asked.</p>
+    <${Uncertain} data=${value} />
     <${Form} person=${person} data=${value} />`;
+}
+
+const countUncertain = (/** @type {PersonalData} */ data) => (data.uncertain_checkout_ids?.length ?? 0) + (data.uncertain_cart_ids?.length ?? 0);
+
+const linkList = (/** @type {'cart' | 'checkout'} */ view, /** @type {string[]} */ ids = []) =>
+  ids.map((id) => html`<li>${link(view, id, `${capital(view)} ${id}`)}</li>`);
+
+/** Lists the records that are neither exported nor erased, because they may be another person's. */
+function Uncertain(/** @type {{ data: PersonalData }} */ { data }) {
+  if (countUncertain(data) === 0) return null;
+  return html`
+    <div class="callout" role="group" aria-label="Uncertain owner">
+      <div>
+        <p><strong>These may be another person’s.</strong> They are neither exported nor erased. Open each, and decide.</p>
+        <ul>${linkList('checkout', data.uncertain_checkout_ids)}${linkList('cart', data.uncertain_cart_ids)}</ul>
+      </div>
+    </div>`;
 }
 
 function ExportForm(/** @type {{ person: Person, data: PersonalData }} */ { person, data }) {
@@ -86,7 +113,8 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
     const query = { ...person.query };
     if (options.current?.checked) query.erase_options = 'true';
     await request('DELETE', person.path, { query });
-    refresh(`The ${person.kind} was erased. Remember to erase the copies in the shop’s other systems.`);
+    const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';
+    refresh(`The ${person.kind} was erased${kept}. Remember to erase the copies in the shop’s other systems.`);
   });
   const isPaying = data.checkouts.some(({ payment }) => payment?.state === 'pending');
   return html`
@@ -94,6 +122,13 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
       <p>The carts are deleted. Orders keep their lines and totals, but lose the email, addresses, note and metadata.</p>
       ${person.kind === 'customer' && html`<p>Close the customer’s account first, or the next login creates a new cart.</p>`}
       ${isPaying && html`<p class="callout warning">A payment is still pending. If it succeeds, its order will have no address.</p>`}
+      ${data.undelivered_checkout_ids && html`
+        <div class="callout warning" role="group" aria-label="Undelivered orders">
+          <div>
+            <p><strong>The shop has not received these paid orders.</strong> After the erasure, their webhooks arrive without an address.</p>
+            <ul>${linkList('checkout', data.undelivered_checkout_ids)}</ul>
+          </div>
+        </div>`}
       <label class="choice"><input type="checkbox" ref=${options} />Also erase line options, such as an engraving</label>
       <label class="choice"><input type="checkbox" required />I understand that this cannot be undone</label>
       <${Failure} error=${error} />

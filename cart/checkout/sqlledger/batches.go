@@ -1,0 +1,35 @@
+package sqlledger
+
+import (
+	"context"
+
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
+)
+
+// OfCarts returns all checkouts of the carts, in one round trip.
+//
+// The method is for package checkout. It is not part of the stable API.
+func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
+	if l.notCreated() {
+		return nil, nil
+	}
+	var t Transaction
+	found := t.add(Args{"carts": list(carts)}, selectRows+"WHERE cart IN @carts")
+	if err := l.runConfirmed(checkout.WithPriority(ctx, checkout.PriorityReport), t); err != nil {
+		return nil, err
+	}
+	return asRows(found.Rows), nil
+}
+
+// UndeliveredSales returns those of the checkouts whose checkout.completed event is still in the outbox, even if it was given up.
+//
+// The method is for package checkout. It is not part of the stable API.
+func (l *Ledger) UndeliveredSales(ctx context.Context, ids []checkout.ID) ([]checkout.ID, error) {
+	if l.notCreated() {
+		return nil, nil
+	}
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"ids": list(ids)},
+		"SELECT id FROM cartd_ledger_checkouts WHERE id IN @ids AND "+isUndelivered+" ORDER BY created_at + 0, id")
+	return asIDs[checkout.ID](rows), err
+}
