@@ -154,7 +154,7 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 ##@ Races, fuzzing and simulation
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
-SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|mutation|internal/.*)
+SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|mutation|owners|internal/.*)
 SEQUENTIAL := $(SEQUENTIAL)|internal/base/(accept|dualjson|loopback|pack|program|textfile)|internal/cartload/(compare|endpoint|report|result)
 SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(released|wallclock))
 PROCESSES  := test/(browser|chaos|deploy|handbook|smoke|e2e/(partition|platform|rolling))

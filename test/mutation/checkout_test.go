@@ -74,16 +74,21 @@ var selectionModelFaults = []fault{
 	{"an ignored selection", "cart/checkout/open.go", "d.Selected = ", "d.view.Selection = nil", "unseen"},
 }
 
-// plantCheckoutFaults returns the sources with every fault planted. The variable FAULT selects the active one.
-func plantCheckoutFaults(t *testing.T) *overlay.Overlay {
+// plantFaults returns the sources with the faults planted. The variable FAULT selects the active one.
+func plantFaults(t *testing.T, faults []fault) *overlay.Overlay {
 	o := overlay.New(t)
 	const importOS = `import (planted "os"`
-	for _, f := range slices.Concat(checkoutFaults, priceFaults, holdFaults, selectionFaults, selectionModelFaults) {
+	for _, f := range faults {
 		if source := o.Source(f.file); !strings.Contains(source, importOS) {
 			o.Set(f.file, strings.Replace(source, "import (", importOS, 1))
 		}
 		o.InsertBefore(f.file, f.before, fmt.Sprintf("if planted.Getenv(\"FAULT\") == %q { %s }\n", f.name, f.statement))
 	}
+	return o
+}
+
+func plantCheckoutFaults(t *testing.T) *overlay.Overlay {
+	o := plantFaults(t, slices.Concat(checkoutFaults, priceFaults, holdFaults, selectionFaults, selectionModelFaults))
 	o.InsertBefore("cart/checkout/harness_ledger_test.go", `r, err := l.withRow(ctx, "Sell"`,
 		`var afterwards func(); defer func() { if afterwards != nil { l.send(ctx, "", afterwards) } }();`)
 	return o

@@ -1,5 +1,6 @@
-// Package mutation tests the checkers of the two simulations, in test/sim and cart/checkout. It plants one bug after another
-// in the sources, and requires the intended checker to catch each. The default tier only checks that the bugs still apply.
+// Package mutation tests the checkers of the two simulations, in test/sim and cart/checkout, and the histories in test/owners.
+// It plants one bug after another in the sources, and requires the intended checker to catch each. The default tier only
+// checks that the bugs still apply.
 //
 // If a change makes the search for a failing seed slow, record new seeds: go test -tags release ./test/mutation -pin
 package mutation

@@ -1,0 +1,297 @@
+package owners
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/api"
+	"cartd/internal/testutil"
+)
+
+// exception is a case in which a check does not hold. It is a sentence of the manual.
+type exception string
+
+const (
+	submitted   exception = "A checkout with her email is hers, even with details or lines that an earlier guest left in the cart."
+	leftBehind  exception = "What a guest enters without opening a checkout passes to the next guest who enters an email."
+	anonymous   exception = "A guest who gave no email is not found."
+	login       exception = "A login gives the customer the guest cart and its checkouts."
+	openOptions exception = "Any other checkout keeps its options"
+)
+
+var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions}
+
+func TestExceptionsAreInTheManual(t *testing.T) {
+	manual := strings.Join(strings.Fields(testutil.ReadFile(t, "docs/back-office.md")), " ")
+	for _, e := range exceptions {
+		if !strings.Contains(manual, string(e)) {
+			t.Errorf("docs/back-office.md does not say: %s", e)
+		}
+	}
+}
+
+// visit is one step of a history: a person fills the browser's cart and enters details, or is erased.
+type visit struct{ who, enters, then string }
+
+func (v visit) String() string {
+	return strings.Join(strings.Fields(v.who+" "+v.enters+" "+v.then), " ")
+}
+
+func guestSteps() (steps []visit) {
+	for _, who := range []string{"ann", "bob"} {
+		steps = append(steps, visit{who: who, then: "erased"})
+		for _, enters := range []string{"email+street", "street", "email"} {
+			for _, then := range []string{"leaves", "opens", "pays", "orders", "logs-in"} {
+				steps = append(steps, visit{who, enters, then})
+			}
+		}
+	}
+	return steps
+}
+
+func TestGuestHistories(t *testing.T) {
+	startsWithAnn := func(h []visit) bool { return h[0].who == "ann" && h[0].then != "erased" }
+	histories := enumerate(t, guestSteps(), startsWithAnn,
+		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 600), testutil.Size(20, 300))
+	onBothLedgers(t, func(t *testing.T, s *shop) {
+		needed := make(map[exception]bool)
+		for _, history := range histories {
+			for _, last := range [][]string{{"ann", "bob"}, {"bob", "ann"}} {
+				s.runs++
+				b := &browser{shop: s, needed: needed}
+				for _, v := range slices.Concat(history, []visit{{who: last[0], then: "erased"}, {who: last[1], then: "erased"}}) {
+					b.step(v)
+				}
+				if t.Failed() {
+					return
+				}
+			}
+		}
+		for _, e := range exceptions {
+			if !needed[e] {
+				t.Errorf("no history needs the exception: %s", e)
+			}
+		}
+		t.Logf("%d histories", s.runs)
+	})
+}
+
+// browser runs one history.
+type browser struct {
+	*shop
+	needed map[exception]bool
+
+	history     []visit
+	visits      []*visited
+	carts       []string // all of them, including the customers'
+	cart, token string   // the current guest cart, if any
+	paying      string   // the checkout with a pending payment, if any
+}
+
+// visited is what a visit left behind.
+type visited struct {
+	visit
+	cart     string
+	texts    []string
+	checkout string // its id, or empty
+	offer    string // the checkout as it was opened
+	erased   bool   // the person has been erased since
+}
+
+func (v *visited) hasEmail() bool { return strings.HasPrefix(v.enters, "email") }
+
+func (b *browser) name(who string) string  { return fmt.Sprint(who, b.runs) }
+func (b *browser) email(who string) string { return b.name(who) + "@shop.example" }
+
+func (b *browser) step(v visit) {
+	b.history = append(b.history, v)
+	if v.then == "erased" {
+		b.checkExport("ann")
+		b.checkExport("bob")
+		b.checkErasure(v.who)
+		return
+	}
+	if b.cart == "" || b.state(b.cart) == nil {
+		created := decode[struct{ ID, Token string }](b.do("POST", "/v1/carts", `{"currency":"EUR"}`))
+		b.cart, b.token, b.paying = created.ID, created.Token, ""
+		b.carts = append(b.carts, b.cart)
+	}
+	text := func(kind string) string { return fmt.Sprintf("%s-%s-%d.", b.name(v.who), kind, len(b.visits)) }
+	now := &visited{visit: v, cart: b.cart, texts: []string{text("engraving"), text("message"), text("street")}}
+	b.fill(b.cart, "EUR", text("engraving"), text("message"))
+	email, street := `"email":"`+b.email(v.who)+`"`, `"shipping_address":{"country":"DE","line1":"`+text("street")+`"}`
+	details := map[string]string{"email+street": email + "," + street, "street": `"email":null,` + street, "email": email}
+	b.do("PATCH", "/v1/carts/"+b.cart, "{"+details[v.enters]+"}")
+	b.visits = append(b.visits, now)
+	b.finish(now)
+}
+
+func (b *browser) finish(v *visited) {
+	switch v.then {
+	case "leaves":
+		return
+	case "logs-in":
+		body := `{"cart_id":"` + b.cart + `","token":"` + b.token + `"}`
+		own := decode[api.Cart](b.do("POST", "/v1/me/cart/merge", body, "Cart-Customer", b.name(v.who)))
+		b.cart, b.carts = "", append(b.carts, own.ID)
+		return
+	}
+	if b.paying != "" && v.then != "opens" { // the earlier payment ends while this guest is shopping
+		b.do("POST", "/v1/checkouts/"+b.paying+"/complete", "")
+		b.paying = ""
+	}
+	v.checkout = b.open(b.cart)
+	v.offer = b.checkout(v.checkout)
+	switch v.then {
+	case "pays":
+		b.do("POST", "/v1/checkouts/"+v.checkout+"/payments", "")
+		b.paying = v.checkout
+	case "orders":
+		b.do("POST", "/v1/checkouts/"+v.checkout+"/complete", "")
+	}
+}
+
+func other(who string) string { return map[string]string{"ann": "bob", "bob": "ann"}[who] }
+
+func (b *browser) visitsOf(who string) []*visited {
+	return slices.DeleteFunc(slices.Clone(b.visits), func(v *visited) bool { return v.who != who })
+}
+
+func (b *browser) loggedIn(who, cart string) bool {
+	return slices.ContainsFunc(b.visitsOf(who), func(v *visited) bool { return v.then == "logs-in" && (cart == "" || v.cart == cart) })
+}
+
+// checkedOut reports whether a person opened a checkout with a text.
+func (b *browser) checkedOut(who, text string) bool {
+	return slices.ContainsFunc(b.visitsOf(who), func(v *visited) bool { return strings.Contains(v.offer, text) })
+}
+
+// paths returns the routes that export and erase a person, up to their last query parameter.
+func (b *browser) paths(who string) []string {
+	paths := []string{"/v1/guests?email=" + b.email(who) + "&"}
+	if b.loggedIn(who, "") {
+		paths = append(paths, "/v1/customers/"+b.name(who)+"?")
+	}
+	return paths
+}
+
+func (b *browser) export(who string) (text string, all api.GuestExport) {
+	for _, path := range b.paths(who) {
+		w := b.do("GET", path, "")
+		one := decode[api.GuestExport](w)
+		text += w.Body.String()
+		all.Carts, all.Checkouts = append(all.Carts, one.Carts...), append(all.Checkouts, one.Checkouts...)
+		all.UncertainCheckoutIDs = append(all.UncertainCheckoutIDs, one.UncertainCheckoutIDs...)
+	}
+	return text, all
+}
+
+// excuse is an exception, and whether it applies.
+type excuse struct {
+	exception
+	applies bool
+}
+
+// fail reports a failed check, unless one of the excuses applies.
+func (b *browser) fail(check, detail string, excuses ...excuse) {
+	for _, e := range excuses {
+		if e.applies {
+			b.needed[e.exception] = true
+			return
+		}
+	}
+	b.t.Errorf("%v: %s: %s", b.history, check, detail)
+}
+
+func (b *browser) checkExport(who string) {
+	shown, export := b.export(who)
+	for _, v := range b.visitsOf(other(who)) {
+		for _, text := range v.texts {
+			if strings.Contains(shown, text) {
+				b.fail("revealed", who+"'s export has "+text, excuse{login, b.loggedIn(who, v.cart)},
+					excuse{submitted, b.checkedOut(who, text)}, excuse{leftBehind, !b.checkedOut(v.who, text)})
+			}
+		}
+	}
+	has := func(v *visited) bool {
+		return slices.ContainsFunc(export.Checkouts, func(c api.Checkout) bool { return c.ID == v.checkout })
+	}
+	for _, v := range b.visits {
+		if v.checkout == "" || v.erased || has(v) {
+			continue
+		}
+		sawLogin := b.loggedIn("ann", v.cart) || b.loggedIn("bob", v.cart)
+		if v.who == who && v.hasEmail() {
+			b.fail("missing", who+"'s export lacks a checkout", excuse{login, b.loggedIn(other(who), v.cart)})
+		}
+		foundOnCart := slices.ContainsFunc(b.visits, func(own *visited) bool { return own.cart == v.cart && has(own) })
+		if !v.hasEmail() && foundOnCart && !slices.Contains(export.UncertainCheckoutIDs, v.checkout) {
+			b.fail("unlisted", who+"'s export does not list a checkout without an email", excuse{login, sawLogin})
+		}
+	}
+}
+
+func (b *browser) checkErasure(who string) {
+	others := b.visitsOf(other(who))
+	before := make(map[string]string)
+	for _, v := range others {
+		before[v.checkout] = b.checkout(v.checkout)
+	}
+	cartsBefore := b.stored(b.carts)
+	for _, path := range b.paths(who) {
+		b.do("DELETE", path+"erase_options=true", "")
+	}
+	b.settle(b.carts)
+	cartsAfter := b.stored(b.carts)
+
+	for _, v := range others {
+		if v.checkout != "" && b.checkout(v.checkout) != before[v.checkout] {
+			b.fail("destroyed", "erasing "+who+" changed the other's checkout", excuse{login, b.loggedIn(who, v.cart)})
+		}
+	}
+	if last := b.visits[len(b.visits)-1]; last.who != who && !last.erased {
+		for _, text := range last.texts {
+			if strings.Contains(cartsBefore, text) && !strings.Contains(cartsAfter, text) {
+				b.fail("destroyed", "erasing "+who+" removed "+text+" from the other's cart")
+			}
+		}
+	}
+	if _, export := b.export(who); len(export.Carts)+len(export.Checkouts) > 0 {
+		b.fail("remains", who+" is still exported")
+	}
+	for _, v := range b.visitsOf(who) {
+		b.checkGone(v, cartsAfter)
+		v.erased = v.erased || v.hasEmail()
+	}
+}
+
+// checkGone checks that the texts of an erased person's visit are in no cart and no checkout.
+func (b *browser) checkGone(v *visited, carts string) {
+	takenByLogin := excuse{login, b.loggedIn(other(v.who), v.cart)}
+	for _, holder := range b.visits {
+		if holder.checkout == "" {
+			continue
+		}
+		now := b.checkout(holder.checkout)
+		for _, text := range v.texts {
+			if strings.Contains(now, text) {
+				isOpenEngraving := strings.Contains(text, "engraving") && !strings.Contains(now, `"state":"completed"`)
+				b.fail("remains", "a checkout has "+text, excuse{submitted, holder.who != v.who}, excuse{anonymous, !holder.hasEmail()},
+					excuse{openOptions, isOpenEngraving}, takenByLogin)
+			}
+		}
+	}
+	for _, text := range v.texts {
+		if strings.Contains(carts, text) {
+			withEmail := func(own *visited) bool { return own.hasEmail() && strings.Contains(own.offer, text) }
+			onlyWithoutEmail := b.checkedOut(v.who, text) && !slices.ContainsFunc(b.visitsOf(v.who), withEmail)
+			wasLeft := v.checkout == "" && v != b.visits[len(b.visits)-1]
+			passedOn := b.checkedOut(other(v.who), text) || !b.checkedOut(v.who, text)
+			b.fail("remains", "a cart has "+text, excuse{anonymous, !v.hasEmail() || onlyWithoutEmail},
+				excuse{leftBehind, wasLeft && passedOn}, takenByLogin)
+		}
+	}
+}
