@@ -460,7 +460,12 @@ groups:
           runbook_url: docs/operations.md#the-ledger-is-lost
 
       - alert: CartdSoldTwice
-        expr: cartd_checkouts_sold_twice > 0
+        # Fires for an hour after the count has risen. increase() would miss a sale that is found before a node's first scrape.
+        expr: >-
+          cartd_checkouts_sold_twice > 0 unless (
+            cartd_checkouts_sold_twice == last_over_time(cartd_checkouts_sold_twice[1d] offset 1h)
+            and on (job, instance) time() - process_start_time_seconds > 65 * 60
+          )
         labels:
           severity: critical
         annotations:

@@ -237,3 +237,22 @@ tests:
               summary: "Requests from a to the shop's quote endpoint are failing"
               description: "50% of them fail, so shoppers see no total and cannot open a checkout. Carts stay writable."
               runbook_url: docs/operations.md#the-shops-endpoint-fails
+
+  - name: each double sale alerts for an hour, even if it is found before the first scrape
+    interval: 1m
+    input_series:
+      # a finds one at 10m and one at 2h30m, and misses the scrapes around 40m.
+      - {series: 'cartd_checkouts_sold_twice{job="cartd", instance="a"}', values: '0x9 1x24 stale _x13 1x99 2x150'}
+      - {series: 'process_start_time_seconds{job="cartd", instance="a"}', values: '0x300'}
+      # b finds one at its start, and again after a restart at 3h40m.
+      - {series: 'cartd_checkouts_sold_twice{job="cartd", instance="b"}', values: '1x300'}
+      - {series: 'process_start_time_seconds{job="cartd", instance="b"}', values: '0x219 13200x80'}
+    promql_expr_test:
+      - {expr: &twice 'count by (instance) (ALERTS{alertname="CartdSoldTwice"})', eval_time: 5m, exp_samples: [&b {labels: '{instance="b"}', value: 1}]}
+      - {expr: *twice, eval_time: 1h, exp_samples: [&a {labels: '{instance="a"}', value: 1}, *b]}
+      - {expr: *twice, eval_time: 1h15m, exp_samples: []}
+      - {expr: *twice, eval_time: 1h45m, exp_samples: []}
+      - {expr: *twice, eval_time: 2h35m, exp_samples: [*a]}
+      - {expr: *twice, eval_time: 3h35m, exp_samples: []}
+      - {expr: *twice, eval_time: 3h45m, exp_samples: [*b]}
+      - {expr: *twice, eval_time: 4h50m, exp_samples: []}
