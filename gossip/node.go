@@ -330,8 +330,8 @@ func (n *Node) close() error {
 }
 
 // Wire is like [replication.Core.Wire], but returns [replication.MinWire] while the node does not yet know its peers'
-// versions. That is the case until it has joined its region and, if [Options.JoinWAN] is set, knows or remembers a
-// remote region.
+// versions. That is the case until it has joined its region and, if [Options.JoinWAN] is set, no longer
+// [replication.Core.AwaitsRegions].
 func (n *Node) Wire() uint64 {
 	if n.members.state() == replication.Joining || n.core.AwaitsRegions() {
 		return replication.MinWire

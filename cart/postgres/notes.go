@@ -107,6 +107,15 @@ func (s *Store) PutRegionsNote(ctx context.Context, note []byte) error {
 	return nil
 }
 
+// SwapRegionsNote is like [Store.PutRegionsNote], but does nothing unless [Store.RegionsNote] still returns old.
+func (s *Store) SwapRegionsNote(ctx context.Context, old, next []byte) (swapped bool, err error) {
+	swapped, err = s.swapNote(ctx, regionsNote, old, next, "TRUE")
+	if err != nil {
+		return false, fmt.Errorf("postgres: write the regions note: %w", err)
+	}
+	return swapped, nil
+}
+
 // LedgerNote returns the note that any node last passed to [Store.PutLedgerNote], or nil.
 func (s *Store) LedgerNote(ctx context.Context) (note []byte, err error) {
 	note, err = s.readNote(ctx, ledgerNote)

@@ -148,7 +148,7 @@ func (c *Core) regionBulletinLocked() bulletin {
 	}
 	c.heardPeersOnce = len(c.peers) > 0
 	board := c.bulletinWithLocked(c.peerAnnouncementsLocked())
-	return c.withLogLocked(board, c.localLogLocked()).with(unreadableTopic, false)
+	return c.withLogLocked(board, c.localLogLocked()).with(unreadableTopic, false).with(expectsRegionsTopic, false)
 }
 
 // updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to

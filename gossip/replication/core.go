@@ -84,6 +84,7 @@ type Core struct {
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
 
 	recalledForgotten []string // regions that an earlier process had forgotten
+	recalledAlone     bool     // an earlier process ran without remote regions, and with the same settings
 	heardPeersOnce    bool     // this node has had bulletins from all its peers at least once
 
 	agreedClock   clockReading // this node's clock when it last agreed with another, or at startup

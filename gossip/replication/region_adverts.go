@@ -188,6 +188,7 @@ func (c *Core) advertiseLocked(now time.Time) {
 	}
 	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
 	board := c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil)
+	board = board.with(expectsRegionsTopic, c.noRegionKnownYetLocked())
 	own := advert{region: c.o.Self.Region, bulletin: board.with(unreadableTopic, c.logUnreadable)}
 	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }

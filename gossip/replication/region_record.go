@@ -44,7 +44,7 @@ func (c *Core) Forgotten() []string {
 }
 
 // RecallForgotten restores the [Core.Forgotten] names that an earlier process of this region saved. The names affect
-// only Forgotten and [Core.RegionCounts], and each only until this process learns of that region.
+// only what is reported as forgotten, and each only until this process learns of that region.
 func (c *Core) RecallForgotten(names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,15 +77,44 @@ func (c *Core) allForgottenLocked() []string {
 	return names
 }
 
-// AwaitsRegions reports whether remote regions are expected, but this node has neither learned of one nor recalled any
-// records.
+const (
+	// expectsRegionsTopic is in the bulletin of a process that expects remote regions and knows none yet.
+	expectsRegionsTopic = "cartd expects regions"
+	wireExpectsRegions  = 6 // the first wire version that announces it
+)
+
+// Alone reports whether no process of this region knows or expects a remote region. It is false while a peer runs an
+// earlier release, which does not say what it expects.
+func (c *Core) Alone() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.o.ExpectsRegions || len(c.regions) > 0 || c.recalled != nil {
+		return false
+	}
+	expects := func(a Announcement) bool { return a.Topic == expectsRegionsTopic }
+	allReported := c.heardAllPeersLocked() && c.localWireLocked() >= wireExpectsRegions
+	return allReported && !slices.ContainsFunc(c.peerAnnouncementsLocked(), expects)
+}
+
+// RecallAlone sets whether this region was [Core.Alone] in an earlier process, with the settings that this one has. If so,
+// it does not wait for the announcements and wire version of a first remote region. It still does not count as caught up.
+func (c *Core) RecallAlone(alone bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recalledAlone = alone
+}
+
+// AwaitsRegions reports whether remote regions are expected, but this node has not learned of one, has recalled no
+// records, and has not run alone before.
 func (c *Core) AwaitsRegions() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.awaitsRegionsLocked()
 }
 
-func (c *Core) awaitsRegionsLocked() bool { return c.noRegionKnownYetLocked() && c.recalled == nil }
+func (c *Core) awaitsRegionsLocked() bool {
+	return c.noRegionKnownYetLocked() && c.recalled == nil && !c.recalledAlone
+}
 
 // Recalled returns the names of the regions that are known only from the records given to [Core.Recall].
 func (c *Core) Recalled() (names []string) {
@@ -95,6 +124,23 @@ func (c *Core) Recalled() (names []string) {
 		names = append(names, r.Region)
 	}
 	return names
+}
+
+// reviveLocked makes a recalled region known, as an unreachable one. It returns nil if no record has that name.
+//
+// A record applies only while no region is known or its own region is, so the other regions whose records apply become
+// known too. They are advertised at once, so that the peers also keep them.
+func (c *Core) reviveLocked(name string) *region {
+	if !slices.ContainsFunc(c.recalled, func(record RegionRecord) bool { return record.Region == name }) {
+		return nil
+	}
+	for _, record := range c.onlyRecalledLocked() {
+		r := c.ensureRegionLocked(record.Region)
+		if r != nil && r.name != name {
+			c.advertiseRegionLocked(r)
+		}
+	}
+	return c.ensureRegionLocked(name)
 }
 
 // recordsLocked returns a record for each remote region that is recalled or known, excluding forgotten ones.

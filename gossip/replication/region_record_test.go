@@ -82,3 +82,61 @@ func TestRegionCounts(t *testing.T) {
 	expectCounts("after us is back", next, 2, 1)
 	expect(t, "forgotten", next.Forgotten(), []string{"ap"})
 }
+
+func TestForgettingARecalledRegionKeepsTheOthers(t *testing.T) {
+	s := connected(t, 0, expectRegions)
+	s.start("eu", 2)
+	for _, a := range s.nodes {
+		a.Recall([]RegionRecord{{Region: "ap", Wire: MinWire}, {"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
+		a.RecallForgotten([]string{"sa"})
+	}
+	s.run(time.Second)
+	expect(t, "forgetting an unknown region", s.nodes[0].Forget("af"), ErrUnknownRegion)
+	expect(t, "forgetting a forgotten one", s.nodes[0].Forget("sa"), nil)
+	expect(t, "forgetting a recalled one", s.nodes[0].Forget("ap"), nil)
+	s.run(time.Second)
+	for _, a := range s.nodes {
+		heard, complete := a.Announcements("key")
+		expect(t, "version, announcements, complete", []any{a.Wire(), len(heard), complete}, []any{uint64(MaxWire), 1, true})
+		expect(t, "forgotten", a.Status().Forgotten, []string{"ap", "sa"})
+		expect(t, "records", len(a.Records()), 1)
+		expect(t, "caught up", a.CaughtUp(), false)
+	}
+
+	s.start("ap", 1)
+	s.run(time.Second)
+	expect(t, "forgotten after ap is back", s.nodes[1].Forgotten(), []string{"sa"})
+}
+
+func TestRegionThatRanAloneDoesNotWait(t *testing.T) {
+	s := connected(t, 0, expectRegions)
+	s.start("eu", 1)
+	a := s.nodes[0]
+	a.RecallAlone(true)
+	_, complete := a.Announcements("key")
+	expect(t, "waiting, complete, caught up, alone", []bool{a.AwaitsRegions(), complete, a.CaughtUp(), a.Alone()}, []bool{false, true, false, false})
+	a.RecallAlone(false)
+	expect(t, "waiting after a setting has changed", a.AwaitsRegions(), true)
+}
+
+func TestAlone(t *testing.T) {
+	s := connected(t, 0)
+	s.start("eu", 2)
+	s.run(time.Second)
+	a, b := s.nodes[0], s.nodes[1]
+	expect(t, "at first", a.Alone(), true)
+
+	b.o.ExpectsRegions = true
+	s.run(2 * advertiseEvery)
+	expect(t, "while a peer expects a region", a.Alone(), false)
+	b.o.ExpectsRegions = false
+	s.run(2 * advertiseEvery)
+	expect(t, "when none does", a.Alone(), true)
+
+	a.peers[0].info.MaxWire, a.peers[0].wire = wireExpectsRegions-1, wireExpectsRegions-1
+	expect(t, "beside an earlier release", a.Alone(), false)
+
+	s.start("us", 1)
+	s.run(time.Second)
+	expect(t, "after it has met a region", b.Alone(), false)
+}

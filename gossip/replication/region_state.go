@@ -40,11 +40,16 @@ var (
 
 // Forget makes all nodes of all regions stop waiting for an unreachable region, until one of them reaches it again.
 // This never happens automatically, because a destroyed region cannot be distinguished from a partitioned one. Forget
-// returns [ErrUnknownRegion] or [ErrReachable] if the region is unknown or reachable.
+// returns [ErrUnknownRegion] or [ErrReachable] if the region is neither known nor recalled, or is reachable.
 func (c *Core) Forget(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch r := c.regionLocked(regionHash(name)); {
+	r := c.regionLocked(regionHash(name))
+	if r == nil {
+		r = c.reviveLocked(name)
+	}
+	switch {
+	case r == nil && slices.Contains(c.recalledForgotten, name):
 	case r == nil:
 		return ErrUnknownRegion
 	case r.reachable():

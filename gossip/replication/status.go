@@ -121,7 +121,7 @@ func (c *Core) Status() Status {
 		Regions:          c.regionStatusLocked(now, wall),
 		Counters:         c.pastCounters,
 		RefusedCrossings: c.rejectedEnvelopes,
-		Forgotten:        c.forgottenRegionsLocked(),
+		Forgotten:        c.allForgottenLocked(),
 	}
 	s.Placement = PlacementStatus{
 		Sites: len(c.placement.sites),

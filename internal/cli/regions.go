@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"cartd/gossip/replication"
 	"cartd/internal/ops/status"
 )
 
@@ -49,7 +51,7 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 	}
 	var names, targets []string
 	for _, r := range up {
-		known := slices.Clone(r.Status.ForgottenRegions)
+		known := slices.Concat(r.Status.ForgottenRegions, r.Status.RecalledRegions)
 		for _, other := range r.Status.Regions {
 			if other.Region == name && other.Reachable {
 				return fmt.Errorf("%s is still reachable from %s; stop its nodes first", name, r.Address)
@@ -62,6 +64,9 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 		}
 	}
 	if len(targets) == 0 {
+		if forgetUnlisted(ctx, up, name) {
+			return nil
+		}
 		return fmt.Errorf("the nodes know no remote region named %s%s", name, didYouMean("", name, names))
 	}
 	var errs []error
@@ -73,15 +78,29 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 	return errors.Join(errs...)
 }
 
+// forgetUnlisted reports whether any node has forgotten a region that no status lists. A restarted node that lacks
+// --join-wan, or has reached some other region, no longer lists a lost region, but still counts it for --durability.
+func forgetUnlisted(ctx context.Context, up []status.Reading, name string) (forgotten bool) {
+	for _, r := range up {
+		isRemote := r.Status.Node != nil && r.Status.Node.Region != name
+		if isRemote && forgetAt(ctx, r.Address, name) == nil {
+			forgotten = true
+		}
+	}
+	return forgotten
+}
+
 func forgetAt(ctx context.Context, address, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	code, body, err := callAdmin(ctx, http.MethodDelete, address, "/regions/"+name)
+	code, body, err := callAdmin(ctx, http.MethodDelete, address, "/regions/"+url.PathEscape(name))
 	switch {
 	case err != nil, code == http.StatusNoContent:
 		return err
 	case code == http.StatusNotFound:
 		return errors.New("this node's release cannot forget a region; it will forget it once it is upgraded")
+	case strings.Contains(string(body), replication.ErrUnknownRegion.Error()): // although its status lists the region
+		return errors.New("this node's release cannot forget a region that it has not seen since startup; an upgraded node can, and tells it")
 	}
 	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
 }

@@ -25,12 +25,17 @@ type regionsNote struct {
 	Others []replication.RegionRecord `json:"others"`
 
 	Forgotten []string `json:"forgotten,omitempty"` // keeps the fallback of --durability across a restart of all nodes
+
+	// Alone is set only while Others is nil, so earlier releases find nothing to recall. Every release drops it when it
+	// saves a remote region.
+	Alone *aloneRecord `json:"alone,omitempty"`
 }
 
 // regionsNoteStore holds the encoded regionsNote. It is the region's database, or a regionsNoteDir.
 type regionsNoteStore interface {
 	RegionsNote(ctx context.Context) ([]byte, error)
 	PutRegionsNote(ctx context.Context, note []byte) error
+	SwapRegionsNote(ctx context.Context, old, next []byte) (swapped bool, err error)
 }
 
 var (
@@ -40,9 +45,11 @@ var (
 
 // saveRegionsNote loads the last known state of the remote regions from the store. It then saves that state
 // periodically, and once more when ctx is done. With this note, a region that restarts all its nodes during a partition
-// keeps serving customers and checkouts, if it did so before.
+// keeps serving customers and checkouts, if it did so before. So does a region that is given --join-wan before a second
+// one exists.
 func (n *Node) saveRegionsNote(ctx context.Context) {
 	k := regionsNoteSaver{store: regionsNoteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
+	k.settings = aloneSettings{node: n}
 	if db, ok := store.As[regionsNoteStore](n.store); ok {
 		k.store = db
 	} else if n.config.DatabaseURL != "" { // a hook has wrapped the store and hidden these methods
@@ -68,7 +75,10 @@ type regionsNoteSaver struct {
 	region string
 	log    *slog.Logger
 
+	settings aloneSettings
+
 	loaded    bool
+	alone     *aloneRecord // from the loaded note; nil if that is another region's
 	written   []byte
 	writtenAt time.Time
 }
@@ -79,17 +89,20 @@ func (k *regionsNoteSaver) save(ctx context.Context) error {
 	}
 	others := k.core.Records()
 	if others == nil {
-		return nil
+		return k.reviewAlone(ctx)
 	}
-	note, err := json.Marshal(regionsNote{k.region, others, k.core.Forgotten()})
-	upToDate := bytes.Equal(note, k.written) && time.Since(k.writtenAt) < resaveRegionsNoteEvery
-	if err != nil || upToDate {
+	note, err := json.Marshal(regionsNote{Region: k.region, Others: others, Forgotten: k.core.Forgotten()})
+	if err != nil || k.upToDate(note) {
 		return err
 	}
 	if err = k.store.PutRegionsNote(ctx, note); err == nil {
 		k.written, k.writtenAt = note, time.Now()
 	}
 	return err
+}
+
+func (k *regionsNoteSaver) upToDate(note []byte) bool {
+	return bytes.Equal(note, k.written) && time.Since(k.writtenAt) < resaveRegionsNoteEvery
 }
 
 // load reads the saved note into the replication core, unless an earlier call has done so. It ignores a note that is
@@ -110,6 +123,7 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 	} else if note.Region == k.region {
 		k.core.Recall(note.Others)
 		k.core.RecallForgotten(note.Forgotten)
+		k.alone = note.Alone
 	}
 	return nil
 }
@@ -123,4 +137,10 @@ func (d regionsNoteDir) RegionsNote(context.Context) ([]byte, error) {
 
 func (d regionsNoteDir) PutRegionsNote(_ context.Context, note []byte) error {
 	return writeNote(string(d), regionsNoteName, json.RawMessage(note))
+}
+
+// SwapRegionsNote need not compare, because only one goroutine uses the file.
+func (d regionsNoteDir) SwapRegionsNote(ctx context.Context, _, next []byte) (swapped bool, err error) {
+	err = d.PutRegionsNote(ctx, next)
+	return err == nil, err
 }

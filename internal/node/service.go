@@ -80,9 +80,7 @@ func (n *Node) startService(ctx context.Context) error {
 	if db, ok := store.As[databaseClock](n.store); ok {
 		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
 	}
-	if c.Cluster.WANListen != "" {
-		n.background(n.saveRegionsNote)
-	}
+	n.background(n.saveRegionsNote)
 	if n.hasLocalStores() {
 		n.loadHandovers()
 	}

@@ -59,6 +59,8 @@ func (n *Node) Status() *status.Document {
 		doc.Wire = n.region.Wire()
 		doc.Abroad, doc.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
 		doc.AwaitsRegions, doc.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
+		otherRegions := len(doc.Regions) + len(doc.RecalledRegions) + len(doc.ForgottenRegions)
+		doc.RanAlone = doc.WANSeeds > 0 && otherRegions == 0 && !doc.AwaitsRegions
 		doc.Durability = n.durabilityStatus()
 		doc.Zones = &status.Zones{Required: n.config.Durability.NeedsZones(), Replicas: n.config.Cluster.Replicas}
 		if n.hasLocalStores() {

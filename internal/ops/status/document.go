@@ -54,6 +54,7 @@ type Document struct {
 	ForgottenRegions []string `json:"forgotten_regions,omitempty"` // regions that an operator has forgotten
 	RecalledRegions  []string `json:"recalled_regions,omitempty"`  // regions not seen since startup, whose saved state still applies
 	AwaitsRegions    bool     `json:"awaits_regions,omitempty"`    // no region is known or recalled, so new features are disabled
+	RanAlone         bool     `json:"ran_alone,omitempty"`         // none is known, but this region ran alone before, so it does not wait
 
 	Durability *Durability `json:"durability,omitempty"` // nil unless --durability names regions
 

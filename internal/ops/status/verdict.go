@@ -265,7 +265,10 @@ func (all *findings) discovery(doc *Document) {
 	if doc.WANSeedsStale && doc.Abroad > 0 {
 		all.add(OK, "seeds", "no remote node responds at the --join-wan addresses; update them, or the regions may not reconnect after all nodes restart")
 	}
-	if len(doc.Regions)+len(doc.ForgottenRegions) == 0 && doc.WANSeeds > 0 {
+	switch {
+	case doc.RanAlone: // OK, so that it does not block the rolling restart that sets --join-wan
+		all.add(OK, "regions", "no node of another region responds at the --join-wan addresses yet; this region ran alone before, and keeps selling")
+	case len(doc.Regions)+len(doc.ForgottenRegions) == 0 && doc.WANSeeds > 0:
 		all.add(AtRisk, "regions", "no remote region is known: no node of another region responds at the --join-wan addresses")
 	}
 	if len(doc.WANStrays) > 0 {
@@ -349,11 +352,11 @@ func (all *findings) upgrade(doc *Document) {
 	if len(doc.Outdated) > 0 {
 		all.add(OK, "upgrade", "new features are disabled until these are upgraded: %s", strings.Join(doc.Outdated, ", "))
 	}
-	const remedy = "if no other region will come back, restart without --join-wan"
+	remedy := "if one is permanently lost, run cartd regions forget " + nameOrPlaceholder(doc.RecalledRegions)
 	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
 	case doc.AwaitsRegions:
-		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; %s",
-			doc.storeName(), remedy)
+		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; "+
+			"if no other region will come back, restart without --join-wan", doc.storeName())
 	case recalled == "":
 	case doc.Ready && doc.Wire < replication.MaxWire && len(doc.Outdated) == 0:
 		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s",
@@ -427,7 +430,7 @@ func (all *findings) durability(doc *Document) {
 		return
 	}
 	reached := 1
-	var lost []string
+	lost := slices.Clone(doc.RecalledRegions)
 	for _, r := range doc.Regions {
 		if r.Reachable {
 			reached++

@@ -156,12 +156,16 @@ func TestJudge(t *testing.T) {
 			"regions: no remote region is known: no node of another region responds at the --join-wan addresses",
 		},
 		{
+			"no other region yet", func(doc *Document) { regions(doc); doc.Regions, doc.WANSeeds, doc.RanAlone = nil, 2, true }, OK,
+			"regions: no node of another region responds at the --join-wan addresses yet; this region ran alone before, and keeps selling",
+		},
+		{
 			"duplicate local region name", func(doc *Document) { regions(doc); doc.WANStrays = []string{"10.1.0.1:7946/d4", "10.1.0.2:7946/e5"} }, AtRisk,
 			"regions: nodes that claim region eu but are not its members, such as 10.1.0.1:7946: 2; the region is partitioned, or two regions share a name",
 		},
 		{
 			"an old region is recalled", func(doc *Document) { doc.RecalledRegions, doc.Wire = []string{"us"}, 1 }, AtRisk,
-			"waiting: new features are disabled because these regions were not fully upgraded when last seen: us; if no other region will come back, restart without --join-wan",
+			"waiting: new features are disabled because these regions were not fully upgraded when last seen: us; if one is permanently lost, run cartd regions forget us",
 		},
 		{
 			"region has not reported its ledger", func(doc *Document) { doc.RecalledRegions, doc.Checkout = []string{"us"}, &Checkout{Uncompared: true} }, AtRisk,

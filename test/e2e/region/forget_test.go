@@ -73,3 +73,37 @@ func TestDefaultDurabilityAfterARegionIsForgotten(t *testing.T) {
 		[]string{"--region", "us", "--database-url", pgtest.New(t), "--join-wan", eu[0].Debug().WANAddress})...)
 	harness.Await(t, "writes wait for us again", func() bool { return strings.HasSuffix(eu[0].Add(path), "; regions=2") })
 }
+
+func TestForgetARegionAfterARestart(t *testing.T) {
+	t.Parallel()
+	for name, wan := range map[string][]string{"with --join-wan": joinsNothing, "without": {"--wan-listen", "127.0.0.1:0"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			in, url := newInstallation(t), pgtest.New(t)
+			args := append(stores(url, url), "--durability", "regions=2")
+			us := in.start("us", nil, stores(pgtest.New(t), pgtest.New(t)), []string{"--wan-listen", "127.0.0.1:0"})
+			eu := in.start("eu", nil, args, []string{"--wan-listen", "127.0.0.1:0", "--join-wan", us.Debug().WANAddress})
+			eu.AwaitStatus(t, "the nodes use different ledgers")
+			eu.Halt()
+			us.Halt()
+
+			forget := func(region string) (code int, stderr string) {
+				code, _, stderr = harness.Cartd(t, "regions", "forget", region, "--admin", eu.AdminAddr().String())
+				return code, stderr
+			}
+			for range 2 { // the second time, the region is already forgotten
+				eu = in.start("eu", nil, args, wan)
+				eu.WantReady()
+				if code, stderr := forget("ap"); code != 1 || !strings.Contains(stderr, "no remote region named ap") {
+					t.Errorf("forgetting an unknown region: exit code %d: %s", code, stderr)
+				}
+				if code, stderr := forget("us"); code != 0 {
+					t.Fatalf("exit code %d: %s", code, stderr)
+				}
+				in.wantSelling(eu)
+				eu.AwaitStatus(t, "--durability regions=2 falls back to regions=1")
+				eu.Halt()
+			}
+		})
+	}
+}
