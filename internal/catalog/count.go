@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+
+	"cartd/cart/rules"
 )
 
 // maxCountDigits keeps a count within the integers that every JSON parser reads exactly.
@@ -133,6 +135,22 @@ func (r *reader) readCount(f field) (c count, limits bool) {
 		r.item.unreadable = true
 	}
 	return c, true
+}
+
+// hasUnreadableCount reports whether the current row, or another one with the SKU code, has an unreadable count. Such a
+// SKU is not sold at all, because its other rows draw on the same units and may set no limit.
+func (r *reader) hasUnreadableCount(code string, it *item) bool {
+	if !it.unreadable && len(r.unreadable) == 0 {
+		return false
+	}
+	code = rules.CanonicalSKU(code)
+	mayResolve := r.sharesStock() // a later row may be the missing parent
+	if it.unreadable && !mayResolve && !r.unreadable[code] {
+		r.unreadable[code] = true
+		_, added := r.catalog.Find(code, "", r.Now)
+		r.revised = r.revised || added
+	}
+	return it.unreadable || r.unreadable[code]
 }
 
 const enterCount = "enter one such as 1200, or leave the cell empty for no limit"

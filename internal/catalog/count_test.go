@@ -116,3 +116,28 @@ func TestCountsWithSeparators(t *testing.T) {
 		t.Errorf("a withdrawn product has the limit %d, want 1200", limit)
 	}
 }
+
+func TestUnreadableCountWithdrawsAllRowsOfItsSKU(t *testing.T) {
+	const header, unreadable, other = "sku,title,price,currency,stock\nB,b,1,EUR,\n", "A,a,5,EUR,few\n", "A,a,6,USD,\n"
+	for _, rows := range []string{unreadable + other, other + unreadable, unreadable + "A,a,5,EUR,\n"} {
+		wantQuantities(t, header+rows, withStock, "B", `value "few"`)
+	}
+	const parentLast = "ID,Type,SKU,Name,Regular price,Stock,Parent\n2,variation,B,b,1,parent,P\n3,variable,P,p,,4,\n"
+	wantQuantities(t, parentLast, withStock, "B at most 4", "")
+}
+
+func TestSoldOutStaysBesideCounts(t *testing.T) {
+	const want = "A sold out; B sold out; C at most 7"
+	wantQuantities(t, withColumn("In stock;backorders", "no;yes", "0;yes", "7;"), withStock, want, "read as stock")
+	wantQuantities(t, withColumn("In stock;manage_stock", "sold out;no", "0;no", "7;"), withStock, want, "read as stock")
+}
+
+func TestTotalDoesNotTurnFlagsIntoCounts(t *testing.T) {
+	for _, row := range []string{"Total;;19.00;2\n", ";Total;19.00;2\n"} {
+		wantQuantities(t, withColumn("In stock", "1", "1")+row, withStock, "A; B", "row 4")
+	}
+}
+
+func TestSoldOutDoesNotMeanUnmanaged(t *testing.T) {
+	wantQuantities(t, withColumn("stock;manage_stock", "0;no stock", "0;no"), withStock, "A sold out; B", `value "no stock"`)
+}

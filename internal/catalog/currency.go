@@ -36,6 +36,12 @@ func currenciesOf(unit string) []string {
 	return nil
 }
 
+// isHeadingUnit reports whether unit gives a price heading a currency. P and руб do not, because files that load have
+// other columns with such headings, which must stay ignored.
+func isHeadingUnit(unit string) bool {
+	return currenciesOf(unit) != nil && !among(fold(unit), "p руб")
+}
+
 // readCurrency determines the currency of the price in field f from the row's currency column, the unit next to the
 // price, and the price heading, which must all agree. If they leave it open, it uses fallback, and then the format of a
 // workbook's cell. It records a fault if it cannot decide.

@@ -10,7 +10,7 @@
 // sale (sale.go), texts (text.go) and a quantity rule (stock.go) from counts (count.go) and flags (flag.go).
 //
 // Errors, called faults, and warnings go into the [Report]. A mistake that concerns one product only keeps that product
-// from being sold. A fault rejects the file, and is for damage and for values that could be misread.
+// from being sold. A fault rejects the file, and is for damage (damage.go) and for values that could be misread.
 //
 // Text is streamed, so only the catalog stays in memory. If a later row changes the interpretation of an earlier one,
 // for example by revealing the decimal separator or by sharing its SKU, the file is read again.

@@ -32,6 +32,9 @@ func (r *reader) flagIn(f field) (yes, ok bool) {
 	if cell == "" {
 		return false, false
 	}
+	if f == managed { // "no stock" must not turn off the stock
+		return yesOrNo(cell)
+	}
 	if yes, ok := flagOf(cell); ok {
 		return yes, true
 	}
@@ -49,20 +52,29 @@ func (r *reader) flagIn(f field) (yes, ok bool) {
 
 // flagOf parses a trimmed yes or no, or a word for availability.
 func flagOf(cell string) (yes, ok bool) {
-	typed := plainNumber(strings.TrimPrefix(cell, "'"))
-	if yes, ok := truth(typed); ok {
+	if yes, ok := yesOrNo(cell); ok {
 		return yes, true
 	}
-	switch word := fold(typed); word {
-	case "1": // folding has dropped a symbol, as in -1 or <1
-		return false, false
+	switch fold(cell) {
 	case "instock", "unlimited", "available", "limitedavailability", "preorder", "backorder", "onbackorder":
 		return true, true
 	case "outofstock", "notinstock", "nostock", "soldout", "unavailable", "notavailable", "discontinued", "deny":
 		return false, true
-	default:
-		return truth(word)
 	}
+	return false, false
+}
+
+// yesOrNo parses a trimmed yes or no in any spelling.
+func yesOrNo(cell string) (yes, ok bool) {
+	typed := plainNumber(strings.TrimPrefix(cell, "'"))
+	if yes, ok := truth(typed); ok {
+		return yes, true
+	}
+	word := fold(typed)
+	if word == "1" { // folding has dropped a symbol, as in -1 or <1
+		return false, false
+	}
+	return truth(word)
 }
 
 var smallNumber = regexp.MustCompile(`^([-−(]?)(\d)(?:[.,]0+)?(?:[Ee]\+00)?([-)]?)$`)

@@ -53,7 +53,7 @@ var withUnit = regexp.MustCompile(`(?i)^(.*price)[ _(\[]+(?:in )?([^ )\]]+)[)\]]
 func layoutOf(all []string, o *Options) layout {
 	l := layout{all: all, folded: make([]string, len(all)), units: make([]string, len(all))}
 	for i, heading := range all {
-		if m := withUnit.FindStringSubmatch(heading); m != nil && currenciesOf(m[2]) != nil {
+		if m := withUnit.FindStringSubmatch(heading); m != nil && isHeadingUnit(m[2]) {
 			heading, l.units[i] = m[1], m[2]
 		}
 		l.folded[i] = foldHeading(heading)

@@ -24,12 +24,7 @@ func (r *reader) skipNonProduct() bool {
 	if r.MinorUnits {
 		return false
 	}
-	if r.looksLikeHeader() {
-		if r.repeatsHeader() {
-			r.tally(sku, "the row repeats the header, so it is skipped")
-		} else {
-			r.fault(none, "the row starts another table, whose columns differ from the header's; give all products the same columns")
-		}
+	if r.cell(price) != "" && r.skipHeader() {
 		return true
 	}
 	if !l.system.strict { // in an export, such a row may add to a product
@@ -48,22 +43,40 @@ func (r *reader) skipNonProduct() bool {
 	return true
 }
 
-// skipNote warns that the current row is taken for a section heading or a leftover cell.
-func (r *reader) skipNote() {
-	var text []byte
-	if i := slices.IndexFunc(r.record, func(cell []byte) bool { return !isBlank(cell) }); i >= 0 {
-		text = r.record[i]
+// mayBeTotal reports whether the current row may sum up other rows, because it names no product.
+func (r *reader) mayBeTotal() bool {
+	if r.cell(sku) == "" {
+		return r.layout.system.strict && !r.DeriveSKU
 	}
-	r.warn(none, "%q is skipped as a heading or a note; if it is a product, give it a SKU and a price", shortened(trim(string(text))))
+	return r.cell(title) == "" && namesTotal(cleanSKU(r.cells[sku]))
 }
 
-// looksLikeHeader reports whether the current row has the heading of the SKUs in one cell, and has text instead of a price.
-func (r *reader) looksLikeHeader() bool {
-	if r.cell(price) == "" || !r.layout.has(sku) {
+// skipHeader reports whether the current row, which has text instead of a price, describes the rows below it. That is a
+// fault unless it repeats the file's header.
+func (r *reader) skipHeader() bool {
+	isHeader := r.looksLikeHeader()
+	switch {
+	case isHeader && r.repeatsHeader():
+		r.tally(sku, "the row repeats the header, so it is skipped")
+	case isHeader:
+		r.fault(none, "the row starts another table, whose columns differ from the header's; give all products the same columns")
+	case r.namesOtherCurrency():
+		r.fault(price, `the prices below may be in another currency; add a "currency" column, or remove the row`)
+	default:
 		return false
 	}
-	heading := []byte(r.layout.headings[sku])
-	return slices.ContainsFunc(r.record, func(cell []byte) bool { return bytes.EqualFold(bytes.TrimSpace(cell), heading) })
+	return true
+}
+
+// skipNote warns that the current row is taken for a section heading or a leftover cell, unless it is damage.
+func (r *reader) skipNote() {
+	var text string
+	if i := slices.IndexFunc(r.record, func(cell []byte) bool { return !isBlank(cell) }); i >= 0 {
+		text = trim(string(r.record[i]))
+	}
+	if !r.rejectDamagedNote(text) {
+		r.warn(none, "%q is skipped as a heading or a note; if it is a product, give it a SKU and a price", shortened(text))
+	}
 }
 
 // repeatsHeader reports whether the current row has the header's heading in each column that is used. The title's may

@@ -22,7 +22,7 @@ func (r *reader) addProduct(written string, it *item, q rules.QuantityRule) {
 		return
 	}
 	r.checkSalesLimit(code, q.SalesLimit)
-	if it.unreadable {
+	if r.hasUnreadableCount(code, it) {
 		r.report.NotSold++
 		return
 	}
@@ -69,6 +69,9 @@ func (r *reader) chooseSKU(written string, it *item) (code string, ok bool) {
 	}
 	if code != "" && violation == "" {
 		return code, true
+	}
+	if r.rejectSwallowedRows(sku) {
+		return "", false
 	}
 	or := ""
 	if r.DeriveSKU {
@@ -173,6 +176,7 @@ func (r *reader) put(o *offer) bool {
 	switch strict := r.layout.system.strict; {
 	case !ok:
 		r.fault(none, "%v", err)
+	case e.Pointer == "/image_url" && strict && r.rejectSwallowedRows(r.imageField()):
 	case e.Pointer == "/image_url" && !(strict && r.MinorUnits):
 		r.tally(r.imageField(), "the image is not a valid http or https URL, so it is left out; use a URL such as https://shop.example/mug.png")
 		o.image = ""

@@ -162,6 +162,9 @@ func (r *reader) warn(f field, format string, args ...any) {
 // skip reports a mistake that keeps only the current row's product from being sold. With MinorUnits it is a fault, because
 // --catalog accepts a file that has lost most of its products.
 func (r *reader) skip(f field, format string, args ...any) {
+	if r.rejectSwallowedRows(f) {
+		return
+	}
 	if r.MinorUnits {
 		r.fault(f, format, args...)
 	} else {

@@ -102,3 +102,10 @@ func TestEachColumnIsNamedAmongManyWarnings(t *testing.T) {
 		t.Errorf("got the warnings %s", warnings)
 	}
 }
+
+func TestSymbolsThatOnlyPricesHave(t *testing.T) {
+	for _, heading := range []string{"Price P", "Price руб"} {
+		wantProducts(t, "sku,title,price,"+heading+"\nMUG,Mug,14.50,900\n", inEuros, mug, heading)
+	}
+	wantProducts(t, "sku,title,price\nMUG,Mug,900 руб.\n", Options{Currency: "RUB"}, "MUG|900.00 RUB|Mug", "")
+}

@@ -62,6 +62,11 @@ func (r *reader) readStock() *int64 {
 	if yes, ok := truth(trackedBy); ok && !yes {
 		r.tally(tracker, `this is read as the name of a tracker, so the stock applies; enter "none" if it is not tracked`)
 	}
+	if r.dialect.availableIsStock { // as in any availability column, "sold out" overrides backorders and tracking
+		if yes, ok := flagOf(cell); ok && !yes {
+			return new(int64(0))
+		}
+	}
 	switch {
 	case untracked:
 		return nil
@@ -103,7 +108,7 @@ func (r *reader) noteAvailability() {
 	if !mayHoldStock || !strings.ContainsFunc(cell, isDigit) {
 		return
 	}
-	if _, isFlag := flagOf(cell); isFlag {
+	if _, isFlag := flagOf(cell); isFlag || r.mayBeTotal() {
 		return
 	}
 	if _, isCount := parseCount(cell, 0); isCount || roughCount.MatchString(cell) {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 // header is the row that names the columns.
@@ -74,6 +73,9 @@ func (r *reader) readTable(text io.Reader, h header) error {
 	if !r.useLayout(h.layout, h.next) {
 		return nil
 	}
+	if r.sheet == nil {
+		r.csvHeader = &h
+	}
 	s := newRows(text, h.separator)
 	s.phpQuotes = r.dialect.phpQuotes
 	afterEscape := false // the previous row ended in a backslash and a quote, so this one may be its remainder
@@ -136,7 +138,7 @@ func (r *reader) checkShape(s *rows, h *header) bool {
 		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q",
 			shortened(s.Text()), n, len(h.all), h.separator)
 	default:
-		if t := r.cells[title]; strings.Contains(t, "\n") && strings.Count(t, string(rune(h.separator))) >= h.named-1 {
+		if r.containsRows(title) {
 			r.warn(title, "the title seems to contain other rows; check for an unclosed quote")
 		}
 		if !s.ended {

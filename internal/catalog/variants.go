@@ -68,7 +68,7 @@ func (r *reader) processRow() {
 	if r.sheetNotes.LackResults() && !r.checkFormulas(role, it.withdrawn) {
 		return
 	}
-	if !r.hasAmount() && r.skipNonProduct() {
+	if !it.withdrawn && !r.hasAmount() && r.skipNonProduct() {
 		return
 	}
 	r.noteAvailability()
