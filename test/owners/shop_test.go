@@ -139,14 +139,13 @@ func decode[T any](w *httptest.ResponseRecorder) (value T) {
 	return value
 }
 
-// fill adds an engraved line and a plain one, each with a message, and returns the cart's context.
-func (s *shop) fill(cartID, currency, engraving, message string, headers ...string) (seen string) {
+// fill adds an engraved line and a plain one, each with a message.
+func (s *shop) fill(cartID, currency, engraving, message string, headers ...string) {
 	s.t.Helper()
 	for _, line := range []string{`"sku":"RING","options":{"engraving":"` + engraving + `"}`, `"sku":"CARD"`} {
 		body := `{` + line + `,"metadata":{"message":"` + message + `"},"unit_price":{"amount":100,"currency":"` + currency + `"}}`
-		seen = s.do("POST", "/v1/carts/"+cartID+"/line-items", body, headers...).Header().Get("Cart-Context")
+		s.do("POST", "/v1/carts/"+cartID+"/line-items", body, headers...)
 	}
-	return seen
 }
 
 // open opens a checkout, and returns its id.
