@@ -20,6 +20,8 @@ var domains = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.Stric
 
 // SpellingsOf returns the spellings of an address that was searched for, beginning with the given one. Accents may be composed
 // or decomposed, and the domain may be in Unicode or Punycode. A space may stand for a plus sign that a URL did not escape.
+// A stored name or domain that mixes both forms is found only as it was written.
+//
 // Dots and plus tags are significant, because only the mail provider knows whether they are.
 func SpellingsOf(email string) Spellings {
 	email = rules.Trim(email)

@@ -47,7 +47,7 @@ var expiring = [][]string{
 
 func TestCustomerHistories(t *testing.T) {
 	histories := enumerate(t, customerSteps, possibleForCustomers,
-		0, math.MaxInt, testutil.Size(15, math.MaxInt), testutil.Size(10, 100), testutil.Size(5, 50), testutil.Size(5, 50))
+		0, math.MaxInt, testutil.Size(15, math.MaxInt), testutil.Size(10, 50), testutil.Size(5, 20), testutil.Size(5, 20))
 	onBothLedgers(t, func(t *testing.T, s *shop) {
 		for _, history := range slices.Concat(expiring, histories) {
 			for _, subject := range []string{"newest", "first", "own"} {

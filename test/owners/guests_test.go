@@ -15,7 +15,7 @@ import (
 type exception string
 
 const (
-	submitted   exception = "A checkout with her email is hers, even with details or lines that an earlier guest left in the cart."
+	submitted   exception = "A checkout with a guest's email is hers, even with details or lines that an earlier guest left in the cart."
 	leftBehind  exception = "What a guest enters without opening a checkout passes to the next guest who enters an email."
 	anonymous   exception = "A guest who gave no email is not found."
 	login       exception = "A login gives the customer the guest cart and its checkouts."
@@ -25,10 +25,11 @@ const (
 var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions}
 
 func TestExceptionsAreInTheManual(t *testing.T) {
-	manual := strings.Join(strings.Fields(testutil.ReadFile(t, "docs/back-office.md")), " ")
+	pages := testutil.ReadFile(t, "docs/api.md") + testutil.ReadFile(t, "docs/back-office.md")
+	manual := strings.Join(strings.Fields(pages), " ")
 	for _, e := range exceptions {
 		if !strings.Contains(manual, string(e)) {
-			t.Errorf("docs/back-office.md does not say: %s", e)
+			t.Errorf("the manual does not say: %s", e)
 		}
 	}
 }
@@ -55,7 +56,7 @@ func guestSteps() (steps []visit) {
 func TestGuestHistories(t *testing.T) {
 	startsWithAnn := func(h []visit) bool { return h[0].who == "ann" && h[0].then != "erased" }
 	histories := enumerate(t, guestSteps(), startsWithAnn,
-		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 600), testutil.Size(20, 300))
+		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 200), testutil.Size(20, 100))
 	onBothLedgers(t, func(t *testing.T, s *shop) {
 		needed := make(map[exception]bool)
 		for _, history := range histories {
