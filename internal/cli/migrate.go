@@ -66,12 +66,14 @@ func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 	o := pgledger.Options{URLFile: files.ofLedger(ledgerURL)}
 	o.Logger = log
 	m, err := pgledger.MigrateWith(cmd.Context(), cmp.Or(ledgerURL, url), o)
+	if ledgerURL == "" { // the ledger gets a report of its own only if --ledger-url named it
+		if err == nil {
+			carts.schemas = append(carts.schemas, additions.Ledger)
+		}
+		return errors.Join(err, carts.write(cmd, files.database))
+	}
 	if err != nil {
 		return err
-	}
-	if ledgerURL == "" { // the ledger gets a report of its own only if --ledger-url named it
-		carts.schemas = append(carts.schemas, additions.Ledger)
-		return carts.write(cmd, files.database)
 	}
 	ledger := migrationReport{Migration: m, url: ledgerURL, subject: "the schema of the ledger", schemas: []*additions.Schema{additions.Ledger}}
 	return ledger.write(cmd, o.URLFile)

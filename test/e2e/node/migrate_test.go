@@ -74,3 +74,11 @@ func TestFeaturesAwaitMigration(t *testing.T) {
 	p.Terminate()
 	harness.StartOn(t, "--database-url", url).AwaitStatus(t, note+"holds and sales limits")
 }
+
+// TestMigrateReportsCartsIfLedgerFails checks the output for a database that holds both.
+func TestMigrateReportsCartsIfLedgerFails(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	harness.NoError(t, pgtest.Exec(server.URL, "CREATE TABLE cartd_ledger_offers ()"))
+	wantMigration(t, "--database-url", server.URL, 1, "the schema went from version 0 to 1\n", "ledger: migrate")
+}
