@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	neturl "net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -103,6 +104,20 @@ func TestClientCertificateSettings(t *testing.T) {
 	url = strings.Replace(url, ":sesame@", ":se?same@", 1)
 	url = strings.Replace(url, "cartd?", "cartd?sslcert="+cert+"&", 1)
 	want("&sslkey="+key, "url")
+}
+
+// TestClientCertificateOnEachHost checks that the certificate also reaches a server that is not the first in the URL.
+func TestClientCertificateOnEachHost(t *testing.T) {
+	t.Parallel()
+	url, presented := certificateReader(t)
+	cert, key := filetest.WriteCertificate(t, t.TempDir(), "client")
+	url = strings.Replace(url, "@", "@"+neturl.PathEscape(t.TempDir())+":5432,", 1) // a socket without a server
+	for _, mode := range []string{"prefer", "require"} {
+		s, _ := mustSource(t, url+"&sslcert="+cert+"&sslkey="+key+"&sslmode="+mode, "")
+		if got := presented(s); got != "client" {
+			t.Errorf("with sslmode=%s: the server got the certificate %q", mode, got)
+		}
+	}
 }
 
 // TestClientCertificateRotation checks that the server gets the previous certificate until the new one is complete.
