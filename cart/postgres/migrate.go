@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/pressly/goose/v3"
+	"github.com/pressly/goose/v3/database"
 	"github.com/pressly/goose/v3/lock"
 
 	"cartd/internal/additions"
@@ -83,8 +84,13 @@ func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS,
 	if err != nil {
 		return m, err
 	}
-	p, err := goose.NewProvider(goose.DialectPostgres, db, schema,
-		goose.WithDisableGlobalRegistry(true), goose.WithLocker(locker), goose.WithTableName(versions))
+	base, err := database.NewStore(database.DialectPostgres, versions)
+	if err != nil {
+		return m, err
+	}
+	store := &versionStore{StoreExtender: base.(database.StoreExtender)}
+	p, err := goose.NewProvider(goose.DialectCustom, db, schema,
+		goose.WithDisableGlobalRegistry(true), goose.WithLocker(locker), goose.WithStore(store))
 	if err != nil {
 		return m, err
 	}
@@ -109,9 +115,31 @@ func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS,
 	case opts.ReadOnly:
 		err = fmt.Errorf("the schema version is %d, not %d; run cartd migrate to update it", current, known)
 	default:
-		_, err = p.Up(ctx)
+		if versions == migrations.LedgerVersions {
+			store.access, err = additions.NewLedgerAccess(ctx, db)
+		}
+		if err == nil {
+			_, err = p.Up(ctx)
+		}
 	}
 	return m, explainPrivilege(err)
+}
+
+// versionStore is goose's version table. goose inserts a version in the transaction of its migration, so the access to the
+// new tables is set there, before any other session can see them.
+type versionStore struct {
+	database.StoreExtender
+	access additions.Access
+}
+
+func (s *versionStore) Insert(ctx context.Context, tx database.DBTxConn, req database.InsertRequest) error {
+	if err := s.StoreExtender.Insert(ctx, tx, req); err != nil {
+		return err
+	}
+	if req.Version != 1 { // only the first migration creates the base tables
+		return nil
+	}
+	return s.access.Set(ctx, tx)
 }
 
 // forMigration configures c for long-running statements, and returns the session settings to apply.

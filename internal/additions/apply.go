@@ -49,9 +49,9 @@ type Engine interface {
 
 // script is the SQL for one addition.
 type script struct {
-	create   string   // the statements of the file
-	handOver string   // sets the owner of new objects; may be empty
-	access   []string // see accessQueries
+	create   string // the statements of the file
+	handOver string // sets the owner of new objects; may be empty
+	access   Access
 }
 
 // Result says why additions are still missing after [Schema.Apply].

@@ -97,7 +97,7 @@ func (postgres) adapt(ctx context.Context, db *sql.DB, st State, a Addition) (sc
 	if err := db.QueryRowContext(ctx, selectModel+ofModel(s)).Scan(&schema, &owner, &runsAsOwner); err != nil {
 		return script{}, err
 	}
-	access, err := accessQueries(ctx, db, s, created)
+	access, err := accessLike(ctx, db, s, created)
 	if err != nil {
 		return script{}, err
 	}

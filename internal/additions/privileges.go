@@ -6,12 +6,15 @@ import (
 	"strings"
 )
 
-// accessQueries returns queries that yield the statements that make new tables and views as open as the model table, and no
-// more. Each query must run after the statements of the previous one. Those that the server does not support are left out,
-// because an error would abort the transaction.
-func accessQueries(ctx context.Context, db *sql.DB, s *Schema, created []string) (supported []string, _ error) {
-	relations := `WITH model AS (SELECT oid, relowner, relacl, relrowsecurity, relforcerowsecurity` + ofModel(s) + `),
-		created AS (SELECT oid::REGCLASS::TEXT AS name, relkind, relowner, relacl FROM pg_class
+// Access holds queries that yield the statements that set the privileges and the row security of new tables and views.
+// Each query must run after the statements of the previous one.
+type Access []string
+
+// accessLike returns the access that makes new tables and views as open as the model table, and no more. Queries that the
+// server does not support are left out, because an error would abort the transaction.
+func accessLike(ctx context.Context, db *sql.DB, s *Schema, created []string) (supported Access, _ error) {
+	relations := `WITH model AS (SELECT oid, relname, relowner, relacl, relrowsecurity, relforcerowsecurity` + ofModel(s) + `),
+		created AS (SELECT oid, oid::REGCLASS::TEXT AS name, relkind, relowner, relacl FROM pg_class
 			WHERE relnamespace = (SELECT relnamespace` + ofModel(s) + `) AND relname IN ('` + strings.Join(created, "', '") + `'))`
 	for _, statements := range []string{selectRevokes, selectGrants, selectRowSecurity} {
 		query := relations + " SELECT coalesce(string_agg(statement, ';'), '') FROM (" + statements + ") AS statements (statement)"
@@ -36,19 +39,22 @@ const selectRevokes = `SELECT DISTINCT 'REVOKE ALL ON ' || name || ' FROM ' || `
 const selectGrants = `SELECT 'GRANT ' || privilege_type || ' ON ' || name || ' TO ' || ` + granteeName + `
 	FROM created, model, aclexplode(coalesce(model.relacl, acldefault('r', model.relowner)))`
 
-// selectRowSecurity copies the model's row security and its policies. The model's owner is exempt from them, so it gets a
-// policy on a table that belongs to another role. Views need none, because they read their rows as the caller.
+// selectRowSecurity copies the model's row security and its policies, except those that an event trigger has already made.
+// A table that belongs to another role than the model stays usable by both owners. Views need no row security, because they
+// read their rows as the caller.
 var selectRowSecurity = `SELECT statement FROM created, model, LATERAL (
 		SELECT 'ALTER TABLE ' || name || ' ENABLE ROW LEVEL SECURITY' WHERE relrowsecurity
-		UNION ALL SELECT 'ALTER TABLE ' || name || ' FORCE ROW LEVEL SECURITY' WHERE relforcerowsecurity
-		UNION ALL SELECT 'CREATE POLICY cartd_owner ON ' || name || ' TO ' || model.relowner::REGROLE::TEXT || ' USING (TRUE)'
+		UNION ALL SELECT 'ALTER TABLE ' || name || ' FORCE ROW LEVEL SECURITY'
+			WHERE relforcerowsecurity AND created.relowner = model.relowner
+		UNION ALL SELECT 'CREATE POLICY owner_of_' || model.relname || ' ON ' || name
+				|| ' TO ' || model.relowner::REGROLE::TEXT || ' USING (TRUE)'
 			WHERE relrowsecurity AND NOT relforcerowsecurity AND created.relowner <> model.relowner
 		UNION ALL SELECT 'CREATE POLICY ' || quote_ident(polname) || ' ON ' || name
 				|| CASE WHEN polpermissive THEN '' ELSE ' AS RESTRICTIVE' END
 				|| ' FOR ' || CASE polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN 'UPDATE' WHEN 'd' THEN 'DELETE' ELSE 'ALL' END
 				|| ' TO ' || (SELECT string_agg(` + granteeName + `, ', ') FROM unnest(polroles) AS grantee)
 				|| ` + policyClause("USING", "polqual") + ` || ` + policyClause("WITH CHECK", "polwithcheck") + `
-			FROM pg_policy WHERE polrelid = model.oid
+			FROM pg_policy WHERE polrelid = model.oid AND polname NOT IN (SELECT polname FROM pg_policy WHERE polrelid = created.oid)
 	) AS statements (statement) WHERE relkind = 'r'`
 
 // policyClause returns the SQL that yields a clause of CREATE POLICY from a column of pg_policy, or "" if that is NULL.
@@ -63,7 +69,12 @@ func (s script) finish(ctx context.Context, tx *sql.Tx) error {
 	if err := execUnlessEmpty(ctx, tx, s.handOver); err != nil {
 		return err
 	}
-	for _, query := range s.access {
+	return s.access.Set(ctx, tx)
+}
+
+// Set applies a in the transaction that has created the tables.
+func (a Access) Set(ctx context.Context, tx executor) error {
+	for _, query := range a {
 		var statements string
 		if err := tx.QueryRowContext(ctx, query).Scan(&statements); err != nil {
 			return err
@@ -75,7 +86,13 @@ func (s script) finish(ctx context.Context, tx *sql.Tx) error {
 	return nil
 }
 
-func execUnlessEmpty(ctx context.Context, tx *sql.Tx, statements string) error {
+// executor is a transaction.
+type executor interface {
+	querier
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+}
+
+func execUnlessEmpty(ctx context.Context, tx executor, statements string) error {
 	if statements == "" {
 		return nil
 	}
