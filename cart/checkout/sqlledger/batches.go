@@ -9,7 +9,7 @@ import (
 
 // OfCarts returns all checkouts of the carts, in one round trip.
 //
-// The method is for package checkout. It is not part of the stable API.
+// The method is for package checkout.
 func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
 	if l.notCreated() {
 		return nil, nil
@@ -24,7 +24,7 @@ func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row,
 
 // UndeliveredSales returns those of the checkouts whose checkout.completed event is still in the outbox, even if it was given up.
 //
-// The method is for package checkout. It is not part of the stable API.
+// The method is for package checkout.
 func (l *Ledger) UndeliveredSales(ctx context.Context, ids []checkout.ID) ([]checkout.ID, error) {
 	if l.notCreated() {
 		return nil, nil

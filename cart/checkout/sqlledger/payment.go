@@ -91,7 +91,7 @@ func (l *Ledger) SetPaymentReference(ctx context.Context, id checkout.ID, attemp
 }
 
 // TryPaymentReference does the work of Get and SetPaymentReference in one round trip, and reports whether it has changed the
-// reference. It changes nothing if the ledger may be incomplete. It is not part of the stable API.
+// reference. It changes nothing if the ledger may be incomplete.
 func (l *Ledger) TryPaymentReference(ctx context.Context, id checkout.ID, attempt int, reference string) (checkout.Row, bool, error) {
 	args := Args{"id": id[:], "attempt": int64(attempt), "reference": reference}
 	var t Transaction
