@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -30,13 +29,11 @@ func customersCommand(environ []string) *cobra.Command {
 			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
 			"it again.\n\n" +
 			"The command first lists data that may be another person's, which it leaves alone, and warns of paid orders whose\n" +
-			"webhook is undelivered. After that warning, it asks for confirmation if its input is a terminal.\n\n" + idHelp,
+			"webhook is undelivered. It does not ask for confirmation, so use --dry-run to see this before you erase.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, e.erase)
 	erase.Flags().BoolVar(&e.dryRun, "dry-run", false, "only show what would be erased")
-	erase.Flags().BoolVar(&e.yes, "yes", false, "do not ask for confirmation")
 	program.NoVariable(erase.Flags().Lookup("dry-run"))
-	program.NoVariable(erase.Flags().Lookup("yes"))
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:   "export ID",
 		Short: "Print all of a customer's data as JSON",
@@ -79,10 +76,10 @@ func eraseCommand(environ []string, cmd *cobra.Command, do func(cmd *cobra.Comma
 }
 
 // customerEraser holds the flags of cartd customers erase.
-type customerEraser struct{ dryRun, yes bool }
+type customerEraser struct{ dryRun bool }
 
-// preview shows what the erasure leaves alone or endangers, and returns an error if it must not go ahead. Scripts have always
-// run the command without a confirmation, and data that cannot be exported must still be erased.
+// preview shows what the erasure leaves alone or endangers. It asks no question, because a script may inherit a terminal. It
+// fails only in a dry run, because data that cannot be exported must still be erased.
 func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) error {
 	var data api.CustomerExport
 	err := c.get(cmd.Context(), customerPath(id), &data)
@@ -98,11 +95,6 @@ func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) er
 	}
 	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
 	warnOfUndelivered(cmd.ErrOrStderr(), data.UndeliveredCheckoutIDs)
-	input, isFile := cmd.InOrStdin().(*os.File)
-	asks := len(data.UndeliveredCheckoutIDs) > 0 && !e.dryRun && !e.yes && isFile && isTerminal(input)
-	if asks && !confirm(cmd, "Erase the customer anyway?") {
-		return errDeclined
-	}
 	return nil
 }
 
