@@ -17,6 +17,9 @@ import (
 // maxQueued is the capacity of a retryQueue.
 const maxQueued = 100_000
 
+// newSuffix marks the file that is about to replace a queue's file.
+const newSuffix = ".new"
+
 var (
 	errQueueFull = errors.New("the queue is full")
 	errNoFile    = errors.New("the queue has no file")
@@ -41,6 +44,7 @@ func (q *retryQueue[T]) load(path string) error {
 		return err // without a path, so that the file is not replaced
 	}
 	q.path, q.outdated = path, err == nil
+	_ = os.Remove(path + newSuffix) // left by a crash during trim, if it exists; the queue's file has the same items
 	for line := range bytes.Lines(content) {
 		var item T
 		if json.Unmarshal(line, &item) == nil {
@@ -153,7 +157,7 @@ func (q *retryQueue[T]) replaceFileLocked() error {
 	if len(q.items) == 0 {
 		return cmp.Or(os.Remove(q.path), fileutil.SyncDir(dir))
 	}
-	f, err := writeItems(q.path+".new", os.O_TRUNC, q.items)
+	f, err := writeItems(q.path+newSuffix, os.O_TRUNC, q.items)
 	if err != nil {
 		return err
 	}
