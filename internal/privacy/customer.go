@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"cartd/cart/rules"
@@ -67,10 +68,15 @@ type CustomerHistory struct {
 	accounts []*Account
 
 	// Derived by Add.
+	byCustomer map[string]*Account
+	stored     map[rules.ID]store.Listed
+	ofCart     map[rules.ID][]Checkout
 	from, into map[string][]Merge // by the id on that side; those in from are sorted by time
 	recorded   map[rules.ID]bool  // the ids of the ledger's merges
 	reused     map[string]bool
 	logins     map[rules.ID]entrance
+
+	allExclusive func() bool // reports whether every account is exclusive; computed on the first call after Add
 }
 
 // entrance is the merge of a cart into the cart of a customer id.
@@ -83,6 +89,7 @@ type entrance struct {
 func NewCustomerHistory(subject string, now rules.Moment) *CustomerHistory {
 	return &CustomerHistory{
 		subject: subject, now: now, from: make(map[string][]Merge), into: make(map[string][]Merge),
+		byCustomer: make(map[string]*Account), stored: make(map[rules.ID]store.Listed), ofCart: make(map[rules.ID][]Checkout),
 		recorded: make(map[rules.ID]bool), reused: make(map[string]bool), logins: make(map[rules.ID]entrance),
 	}
 }
@@ -94,7 +101,7 @@ func (h *CustomerHistory) Missing() (customer string, ok bool) {
 	}
 	for _, a := range h.accounts {
 		for _, m := range h.into[a.Customer] {
-			if h.account(m.From) == nil && h.follow(m.Into, m.At) != Other {
+			if h.byCustomer[m.From] == nil && h.follow(m.Into, m.At) != Other {
 				return m.From, true
 			}
 		}
@@ -105,6 +112,13 @@ func (h *CustomerHistory) Missing() (customer string, ok bool) {
 // Add adds the facts about an id.
 func (h *CustomerHistory) Add(a *Account) {
 	h.accounts = append(h.accounts, a)
+	h.byCustomer[a.Customer] = a
+	for _, c := range a.Carts {
+		h.stored[c.ID] = c
+	}
+	for _, c := range a.Checkouts {
+		h.ofCart[c.Cart] = append(h.ofCart[c.Cart], c)
+	}
 	add := func(m Merge) {
 		h.from[m.From] = append(h.from[m.From], m)
 		h.into[m.Into] = append(h.into[m.Into], m)
@@ -131,17 +145,13 @@ func (h *CustomerHistory) Add(a *Account) {
 	for _, a := range h.accounts {
 		h.reused[a.Customer] = h.isReused(a)
 	}
+	h.allExclusive = sync.OnceValue(func() bool {
+		return !slices.ContainsFunc(h.accounts, func(a *Account) bool { return !h.Exclusive(a) })
+	})
 }
 
 // Accounts returns the added accounts. Each comes after one into which it was merged.
 func (h *CustomerHistory) Accounts() []*Account { return h.accounts }
-
-func (h *CustomerHistory) account(customer string) *Account {
-	if i := slices.IndexFunc(h.accounts, func(a *Account) bool { return a.Customer == customer }); i >= 0 {
-		return h.accounts[i]
-	}
-	return nil
-}
 
 // leadsTo reports whether a chain of merges leads from one id to another.
 func (h *CustomerHistory) leadsTo(from, to string) bool {
@@ -168,16 +178,28 @@ func (h *CustomerHistory) isReused(a *Account) bool {
 		return false
 	case slices.ContainsFunc(exits, func(m Merge) bool { return m.Into != exits[0].Into }):
 		return true
-	case slices.ContainsFunc(a.Checkouts, func(c Checkout) bool { return c.Customer == a.Customer && c.CreatedAt.After(last.At) }):
+	case slices.ContainsFunc(a.Checkouts, func(c Checkout) bool { return c.Customer == a.Customer && h.openedAfter(c, last) }):
 		return true
 	}
 	// A merge into the id writes to its cart too, and the merges of a chain may come in any order.
 	usedSince := func(c store.Listed) bool {
 		updated := c.State.Lifetime.Updated.Time()
-		explains := func(m Merge) bool { return !m.At.Before(updated) }
-		return h.inUse(c.State) && !explains(last) && !slices.ContainsFunc(h.into[a.Customer], explains)
+		explains := func(m Merge) bool { return !updated.After(m.At.Add(maxSkew)) }
+		return h.inUse(c.State) && updated.After(last.At) && !slices.ContainsFunc(h.into[a.Customer], explains)
 	}
 	return slices.ContainsFunc(a.ownCarts(), usedSince)
+}
+
+// maxSkew is the largest difference between their clocks that nodes tolerate.
+const maxSkew = time.Minute
+
+// openedAfter reports whether a checkout was opened after a merge of its customer id. A merge closes the id's carts, so a
+// checkout of a closed cart came first, even if a clock that is ahead has dated it later.
+func (h *CustomerHistory) openedAfter(c Checkout, m Merge) bool {
+	if cart, ok := h.stored[c.Cart]; ok && !h.inUse(cart.State) {
+		return c.CreatedAt.After(m.At.Add(maxSkew))
+	}
+	return c.CreatedAt.After(m.At)
 }
 
 // inUse reports whether a customer's cart was last used by its own id, and not merged into another.
@@ -215,7 +237,7 @@ func (h *CustomerHistory) follow(customer string, at time.Time) Owner {
 
 // OwnerOf returns the owner of a checkout of one of the accounts.
 func (h *CustomerHistory) OwnerOf(c Checkout) Owner {
-	if h.account(c.Customer) != nil {
+	if h.byCustomer[c.Customer] != nil {
 		return h.follow(c.Customer, c.CreatedAt)
 	}
 	return h.OwnerOfGuest(c.Cart)
@@ -279,27 +301,18 @@ func (h *CustomerHistory) Exclusive(a *Account) bool {
 // Erasable reports whether a cart that was merged into the cart of one of the accounts can be erased whole. Its tombstone
 // erases all its checkouts, and the ledger rejects its id from then on.
 func (h *CustomerHistory) Erasable(id rules.ID) bool {
-	isGuestCart, allExclusive := false, true
-	var stored *store.Listed
-	for _, a := range h.accounts {
-		allExclusive = allExclusive && h.Exclusive(a)
-		for _, c := range a.Checkouts {
-			if c.Cart == id && h.OwnerOf(c) != Own {
-				return false
-			}
-			isGuestCart = isGuestCart || c.Cart == id && c.Customer == ""
-		}
-		if i := slices.IndexFunc(a.Carts, func(c store.Listed) bool { return c.ID == id }); i >= 0 {
-			stored = &a.Carts[i]
-		}
+	checkouts := h.ofCart[id]
+	if slices.ContainsFunc(checkouts, func(c Checkout) bool { return h.OwnerOf(c) != Own }) {
+		return false
 	}
-	if stored != nil {
+	if stored, ok := h.stored[id]; ok {
 		customer, _ := rules.CustomerOf(stored.State)
 		getsNoTombstone := h.reused[customer] && h.inUse(stored.State)
-		return h.OwnerOfCart(*stored) == Own && !getsNoTombstone
+		return h.OwnerOfCart(stored) == Own && !getsNoTombstone
 	}
 	// A purged cart may have been that of an id that stays, and that would get it again.
-	return h.OwnerOfGuest(id) == Own && (isGuestCart || allExclusive)
+	isGuestCart := slices.ContainsFunc(checkouts, func(c Checkout) bool { return c.Customer == "" })
+	return h.OwnerOfGuest(id) == Own && (isGuestCart || h.allExclusive())
 }
 
 // UsedAgain reports whether s is a customer's cart that was once merged into another, but has been used or merged elsewhere

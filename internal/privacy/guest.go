@@ -81,7 +81,8 @@ func (h GuestHistory) Share(email Spellings) (share GuestShare) {
 	if !share.Exclusive {
 		share.Part = r.part(hers)
 	}
-	if !share.Exclusive && !protected && r.holder == Uncertain {
+	hasUnclaimedWrites := r.holder == Uncertain && claims&Uncertain != 0
+	if !share.Exclusive && hasUnclaimedWrites {
 		share.Uncertain.Carts = []rules.ID{h.ID}
 	}
 	return share
@@ -209,10 +210,13 @@ func hasOptions(l *crdt.Line) bool {
 	return sku != l.Key
 }
 
-// checkedOut reports whether one of the guest's checkouts has a line.
-func (r *guestRule) checkedOut(l *crdt.Line) bool {
-	return r.ownersWith(l, func(Checkout) bool { return true })&Own != 0
+// buyersOf returns the set of the owners of all checkouts that have a line.
+func (r *guestRule) buyersOf(l *crdt.Line) Owner {
+	return r.ownersWith(l, func(Checkout) bool { return true })
 }
+
+// checkedOut reports whether one of the guest's checkouts has a line.
+func (r *guestRule) checkedOut(l *crdt.Line) bool { return r.buyersOf(l)&Own != 0 }
 
 // claims returns the set of those who may have written any of the cart's contents. A write that is in one of the guest's
 // checkouts is not uncertain.
@@ -249,7 +253,10 @@ func (r *guestRule) visible() *rules.State {
 	s := selectLines(r.State, func(l *crdt.Line) *crdt.Line {
 		hasUnits := r.addersOf(l)&Own != 0
 		addedPlainProduct := hasUnits && !hasOptions(l)
-		if !r.isOnlyHers(r.authorsOf(l.First)) && !r.checkedOut(l) && !addedPlainProduct {
+		// If clocks differ, a line can be dated after the checkout that has it.
+		leftWithAnother := !hasUnits && r.buyersOf(l)&^Own != 0
+		addedFirst := r.isOnlyHers(r.authorsOf(l.First)) && !leftWithAnother
+		if !addedFirst && !r.checkedOut(l) && !addedPlainProduct {
 			return nil
 		}
 		shown := *l
