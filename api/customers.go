@@ -192,6 +192,9 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	if err != nil || s.checkouts == nil { // a rejected merge must not link the customers
 		return merged, err
 	}
-	inCarts := len(merged) > 0
-	return merged, s.checkouts.Privacy().RecordMerge(ctx, from, into, inCarts)
+	saved := s.checkouts.Privacy().RecordMerge(ctx, from, into)
+	if !saved && len(merged) == 0 { // merged carts also record the link
+		w.Header().Set("Cart-Link", "unsaved")
+	}
+	return merged, nil
 }

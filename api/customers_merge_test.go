@@ -201,7 +201,7 @@ func (downLedger) List(context.Context, checkout.Query) ([]checkout.Row, error) 
 // restart replaces the checkout service without stopping it, as after a crash.
 func (m *fullShop) restart(l checkout.Ledger, dataDir string) {
 	m.shop = m.with(func(o *Options) {
-		o.Checkouts = checkout.New(checkout.Options{Carts: longTimeoutCarts{m.service}, Ledger: l, QueueDir: dataDir, DurableQueues: true})
+		o.Checkouts = checkout.New(checkout.Options{Carts: longTimeoutCarts{m.service}, Ledger: l, QueueDir: dataDir})
 	})
 }
 
@@ -210,6 +210,14 @@ func (m *fullShop) flushQueues() {
 	stopped, stop := context.WithCancel(m.t.Context())
 	stop()
 	m.options.Checkouts.Run(stopped)
+}
+
+// wantLink merges two customers, and checks the header Cart-Link.
+func (m *fullShop) wantLink(from, into, want string) {
+	m.t.Helper()
+	if got := m.link(from, into).want(200).header.Get("Cart-Link"); got != want {
+		m.t.Errorf("merging %s: got Cart-Link %q, want %q", from, got, want)
+	}
 }
 
 func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
@@ -221,7 +229,7 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	paying := m.paying(m.guestAt("paying@shop.example", "High Road"))
 
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, dataDir)
-	m.link("old", "new").want(200)
+	m.wantLink("old", "new", "")
 	m.do("DELETE", purged.path, "", m.admin...).want(404).wantErasure("queued")
 	m.do("DELETE", paying.path, "", m.admin...).want(204).wantErasure("queued")
 
@@ -234,16 +242,18 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	}
 }
 
-func TestWorkIsNotAcknowledgedFromMemory(t *testing.T) {
+// Release 0.4.0 accepted these requests, so the responses keep their statuses and ask for a repeat.
+func TestWorkThatWaitsInMemoryIsReported(t *testing.T) {
 	m := openFullShop(t)
 	m.buy(m.cartOf("old"), "ann@shop.example", as("old")...)
 	const noDataDir = ""
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, noDataDir)
-	m.link("cartless", "new").want(503)
-	m.do("DELETE", cartsPath+rules.NewID().String(), "", m.admin...).want(503)
-	m.link("old", "new").want(200) // the carts record this merge
+	m.wantLink("cartless", "new", "unsaved")
+	m.do("DELETE", cartsPath+rules.NewID().String(), "", m.admin...).want(404).wantErasure("queued")
+	m.wantLink("old", "new", "") // the carts record this merge
 
 	m.restart(m.ledger, noDataDir)
+	m.wantLink("cartless", "new", "")
 	m.export("new").wantContains("ann@")
 }
 

@@ -1730,6 +1730,7 @@ paths:
         '200':
           description: The carts that received a merge. The list is empty if the other customer has no cart.
           headers:
+            Cart-Link: {$ref: '#/components/headers/CartLink'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -2171,8 +2172,14 @@ components:
     CartErasure:
       description: |
         What a `DELETE` with an API key did to personal data: `erased`, `nothing-found`, or `queued` if the cart's
-        checkouts are erased in the background.
+        checkouts are erased in the background. Repeat a request that got `queued` with the status 404, because a node without
+        a data directory forgets it in a crash.
       schema: {type: string, enum: [erased, nothing-found, queued]}
+    CartLink:
+      description: |
+        `unsaved` if a crash of the node would lose the link between the two customer IDs, because the ledger is down, no
+        cart was merged, and the node has no data directory. Repeat the request until the header is absent.
+      schema: {type: string}
     CartUncertain:
       description: |
         The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated

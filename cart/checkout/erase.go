@@ -55,14 +55,12 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	case mayBePurged && s.ledger.erasesCheckouts:
 		found, failure := s.erasePurged(ctx, q.Cart)
 		switch {
-		case failure == nil && found:
+		case failure != nil:
+			return reached, s.enqueue(&s.purgedErasures, q.Cart), err
+		case found:
 			return reached, Erased, err
-		case failure == nil:
-			return reached, NothingFound, err
-		case s.survives(s.purgedErasures.add(q.Cart)): // no tombstone records this erasure
-			return reached, Queued, err
 		}
-		return reached, "", failure
+		return reached, NothingFound, err
 	}
 	return reached, "", err
 }
@@ -73,7 +71,7 @@ func (s *Service) enqueue(queue *retryQueue[rules.ID], id rules.ID) Erasure {
 		s.warnNotErased(id, "the erasure queue is full")
 		return ""
 	}
-	s.logUnsaved(err) // the cart's tombstone still survives a crash
+	s.logUnsaved(err)
 	return Queued
 }
 

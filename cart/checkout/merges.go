@@ -8,22 +8,20 @@ import (
 )
 
 // recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger, so it
-// fails only if neither the queue nor the carts would keep the link through a crash.
-func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge, inCarts bool) error {
+// never fails. It reports whether the record would survive a crash.
+func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge) (saved bool) {
 	failure := s.recordMerge(ctx, m)
 	if failure == nil {
-		return nil
+		return true
 	}
 	err := s.merges.add(m)
-	switch {
-	case !s.survives(err) && !inCarts:
-		return failure
-	case errors.Is(err, errQueueFull):
+	if errors.Is(err, errQueueFull) {
 		s.warnNotRecorded("the queue is full")
-	default:
-		s.log.Warn("cannot record a merge of customers in the ledger; retrying", "error", failure)
+		return false
 	}
-	return nil
+	s.logUnsaved(err)
+	s.log.Warn("cannot record a merge of customers in the ledger; retrying", "error", failure)
+	return err == nil
 }
 
 func (s *Service) recordMerge(ctx context.Context, m privacy.Merge) error {

@@ -15,8 +15,8 @@ func (s *Service) Privacy() privacy.Checkouts { return privacyService{s} }
 // privacyService adapts a Service to [privacy.Checkouts], where its methods are documented.
 type privacyService struct{ s *Service }
 
-func (p privacyService) RecordMerge(ctx context.Context, from, into string, inCarts bool) error {
-	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()}, inCarts)
+func (p privacyService) RecordMerge(ctx context.Context, from, into string) (saved bool) {
+	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()})
 }
 
 func (p privacyService) EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (privacy.Erasure, error) {

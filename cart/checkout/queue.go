@@ -177,12 +177,6 @@ func (s *Service) loadQueues(dir string) {
 	}
 }
 
-// survives reports whether a request may be acknowledged, given the result of queueing its only record.
-func (s *Service) survives(err error) bool {
-	s.logUnsaved(err)
-	return err == nil || errors.Is(err, errNoFile) && !s.durableQueues
-}
-
 func (s *Service) logUnsaved(err error) {
 	if err != nil && !errors.Is(err, errNoFile) {
 		s.log.Warn("cannot save the queued merges or erasures; check the data directory", "error", err)

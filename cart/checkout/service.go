@@ -60,8 +60,6 @@ type Options struct {
 	// QueueDir, if not empty, is a directory that keeps merges of customers and a back end's erasures through a crash, while
 	// they wait for the ledger. Only one Service may use it.
 	QueueDir string
-	// DurableQueues makes such a request fail, instead of waiting only in memory, if there is no QueueDir.
-	DurableQueues bool
 
 	AbandonedAfter time.Duration            // time without writes after which a cart is abandoned; 0 disables the search
 	CartJSON       func(*rules.View) []byte // renders an abandoned cart for its webhook; required if AbandonedAfter is set
@@ -83,7 +81,6 @@ type Service struct {
 	scheduler cart.Scheduler
 
 	separateGuestOrders bool
-	durableQueues       bool
 
 	abandonedAfter time.Duration
 	cartJSON       func(*rules.View) []byte
@@ -110,7 +107,7 @@ func New(o Options) *Service {
 		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
-		separateGuestOrders: o.SeparateGuestOrders, usage: o.Usage, durableQueues: o.DurableQueues,
+		separateGuestOrders: o.SeparateGuestOrders, usage: o.Usage,
 	}
 	s.ledger = completeLedger(o.Ledger, s.now)
 	if o.QueueDir != "" {

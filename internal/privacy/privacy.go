@@ -60,9 +60,8 @@ type Erasure struct {
 // Checkouts is the part of the checkout service that exports and erasures need.
 type Checkouts interface {
 	// RecordMerge makes the exports and erasures of the customer into cover the customer from. While the ledger is
-	// unavailable, it retries in the background. It returns an error if a crash could then lose the link. inCarts says that
-	// merged carts also record it.
-	RecordMerge(ctx context.Context, from, into string, inCarts bool) error
+	// unavailable, it retries in the background. It reports whether the record would survive a crash.
+	RecordMerge(ctx context.Context, from, into string) (saved bool)
 
 	// EraseCustomer erases a customer, and the ids that were merged into that customer. With options, the checkouts that can
 	// no longer be completed also lose their line options. After an error, the caller must repeat the call.

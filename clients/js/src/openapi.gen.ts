@@ -3033,9 +3033,15 @@ export interface components {
     headers: {
         /**
          * @description What a `DELETE` with an API key did to personal data: `erased`, `nothing-found`, or `queued` if the cart's
-         *     checkouts are erased in the background.
+         *     checkouts are erased in the background. Repeat a request that got `queued` with the status 404, because a node without
+         *     a data directory forgets it in a crash.
          */
         CartErasure: "erased" | "nothing-found" | "queued";
+        /**
+         * @description `unsaved` if a crash of the node would lose the link between the two customer IDs, because the ledger is down, no
+         *     cart was merged, and the node has no data directory. Repeat the request until the header is absent.
+         */
+        CartLink: string;
         /**
          * @description The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated
          *     by commas. It is absent if there are none. After 100 IDs it ends with `...`; the export before the erasure lists all.
@@ -5851,6 +5857,7 @@ export interface operations {
             /** @description The carts that received a merge. The list is empty if the other customer has no cart. */
             200: {
                 headers: {
+                    "Cart-Link": components["headers"]["CartLink"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];
