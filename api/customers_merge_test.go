@@ -212,10 +212,10 @@ func (m *fullShop) flushQueues() {
 	m.options.Checkouts.Run(stopped)
 }
 
-// wantLink merges two customers, and checks the header Cart-Link.
-func (m *fullShop) wantLink(from, into, want string) {
+// wantLink merges a customer into "new", and checks the header Cart-Link.
+func (m *fullShop) wantLink(from, want string) {
 	m.t.Helper()
-	if got := m.link(from, into).want(200).header.Get("Cart-Link"); got != want {
+	if got := m.link(from, "new").want(200).header.Get("Cart-Link"); got != want {
 		m.t.Errorf("merging %s: got Cart-Link %q, want %q", from, got, want)
 	}
 }
@@ -229,7 +229,7 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	paying := m.paying(m.guestAt("paying@shop.example", "High Road"))
 
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, dataDir)
-	m.wantLink("old", "new", "")
+	m.wantLink("old", "")
 	m.do("DELETE", purged.path, "", m.admin...).want(404).wantErasure("queued")
 	m.do("DELETE", paying.path, "", m.admin...).want(204).wantErasure("queued")
 
@@ -248,12 +248,12 @@ func TestWorkThatWaitsInMemoryIsReported(t *testing.T) {
 	m.buy(m.cartOf("old"), "ann@shop.example", as("old")...)
 	const noDataDir = ""
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, noDataDir)
-	m.wantLink("cartless", "new", "unsaved")
+	m.wantLink("cartless", "unsaved")
 	m.do("DELETE", cartsPath+rules.NewID().String(), "", m.admin...).want(404).wantErasure("queued")
-	m.wantLink("old", "new", "") // the carts record this merge
+	m.wantLink("old", "") // the carts record this merge
 
 	m.restart(m.ledger, noDataDir)
-	m.wantLink("cartless", "new", "")
+	m.wantLink("cartless", "")
 	m.export("new").wantContains("ann@")
 }
 
