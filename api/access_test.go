@@ -168,13 +168,19 @@ func (m *fullShop) badCallers() (all []credentialSetter) {
 	return all
 }
 
-// accessTables returns the access tables, each with a function that creates its scene.
-func (m *fullShop) accessTables() map[string]func() scene {
-	return map[string]func() scene{
-		guestCartAccess:    m.guestScene,
-		customerCartAccess: m.customerScene,
-		paymentAccess:      func() scene { return m.paying(m.customerScene()) },
-		stuckPaymentAccess: func() scene { return m.stuck(m.customerScene()) },
+type accessTable struct {
+	text     string
+	newScene func() scene
+}
+
+// accessTables returns the access tables. Stuck payments come last, because they advance the service's clock past the
+// expiry of the JWTs, which limits a ticket.
+func (m *fullShop) accessTables() []accessTable {
+	return []accessTable{
+		{guestCartAccess, m.guestScene},
+		{customerCartAccess, m.customerScene},
+		{paymentAccess, func() scene { return m.paying(m.customerScene()) }},
+		{stuckPaymentAccess, func() scene { return m.stuck(m.customerScene()) }},
 	}
 }
 
@@ -187,8 +193,8 @@ func TestAccessMatrix(t *testing.T) {
 	}
 	nodes := map[string]*shop{"the owner": m.shop, "another node": another(false), "a node whose owner has Dev": another(true)}
 	missing, notFound := routes(), make(map[string]bool)
-	for table, newScene := range m.accessTables() {
-		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()
+	for _, table := range m.accessTables() {
+		rows, c := strings.Split(strings.TrimSpace(table.text), "\n"), table.newScene()
 		head := strings.Fields(rows[0])[1:]
 		if !slices.Equal(slices.Sorted(slices.Values(head)), sortedKeys(callers)) {
 			t.Fatalf("the table's columns %v do not match the callers", head)
@@ -209,7 +215,7 @@ func TestAccessMatrix(t *testing.T) {
 						a.header.Del("Cart-Forwarded")
 						notFound[a.normalized()] = true
 					case a.status < http.StatusBadRequest && !isRead(r):
-						c = newScene()
+						c = table.newScene()
 					}
 				}
 			}

@@ -16,8 +16,8 @@ func TestShopperSchemeHasTheShoppersRights(t *testing.T) {
 	owner := m.with(func(o *Options) { o.Dev, o.Relayed = true, func(*http.Request) bool { return true } })
 	nodes := []*shop{owner, m.with(func(o *Options) { o.Dev = true }).forwardingTo(&handlerOwner{Handler: owner.handler})}
 	stranger := m.cartScene()
-	for table, newScene := range m.accessTables() {
-		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()
+	for _, table := range m.accessTables() {
+		rows, c := strings.Split(strings.TrimSpace(table.text), "\n"), table.newScene()
 		for _, row := range rows[1:] {
 			fields := strings.Fields(row)
 			route := fields[0] + " " + fields[1]
@@ -33,7 +33,7 @@ func TestShopperSchemeHasTheShoppersRights(t *testing.T) {
 						t.Errorf("%s for %s: got %d, want %s: %s", route, column, a.status, want, a.body)
 					}
 					if a.status < http.StatusBadRequest && !isRead(r) {
-						c = newScene()
+						c = table.newScene()
 					}
 				}
 			}
