@@ -264,7 +264,7 @@ func (h *CustomerHistory) OwnerOfCart(c store.Listed) Owner {
 	if h.inUse(c.State) {
 		merges, updated := h.from[customer], c.State.Lifetime.Updated.Time()
 		if customer == h.subject && updated.After(merges[len(merges)-1].At) {
-			return Own // whoever has the id can read it
+			return Own // the current holder of the id can already read this cart
 		}
 		return h.follow(customer, updated)
 	}

@@ -198,7 +198,7 @@ func (a *accounts) check(subject string) {
 	before := make(map[*use]string)
 	for _, u := range spared {
 		before[u] = a.checkout(u.checkout)
-		usesCartNow := id == "first" && u.who == "bob" // whoever has the id can read its current cart
+		usesCartNow := id == "first" && u.who == "bob" // the current holder of the id can already read its cart
 		if strings.Contains(shown, u.text) && !usesCartNow {
 			fail("revealed", u)
 		}
