@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/http"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -60,8 +61,10 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	server := pgtest.Start(t)
 	worse, better := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", worse)
-	m := mustStart(t, regionConfig(t, server.URL))
-	m.config.HasDataDir, m.config.DataDir = true, better
+	c := regionConfig(t, server.URL)
+	c.HasDataDir, c.DataDir = true, filepath.Join(t.TempDir(), "data")
+	replaceLink(t, c.DataDir, better) // a running node's configuration must not change
+	m := mustStart(t, c)
 	await(t, "the node is ready", m.Ready)
 	execute := func(statement string) {
 		if err := pgtest.Exec(server.URL, statement); err != nil {
@@ -77,7 +80,7 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	count := func(dir string) int { return len(spillPaths(dir)) }
 	write := func(dir string, inBetter, inWorse int) {
 		t.Helper()
-		m.config.DataDir = dir
+		replaceLink(t, c.DataDir, dir)
 		if path, err := m.writeSpill(); path == "" || err != nil {
 			t.Errorf("got %q, %v; want a spill file", path, err)
 		}
@@ -86,7 +89,7 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 		}
 	}
 	write(better, 1, 0)
-	write(filepath.Join(filetest.New(t, ""), "none"), 1, 1) // creating a directory below a file fails
+	write(filetest.New(t, ""), 1, 1) // the data directory is unusable
 	write(better, 1, 0)
 	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
 	await(t, "all changes are saved", func() bool { return m.Status().Carts.Unsaved == 0 })
@@ -95,6 +98,18 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	}
 	if b, w := count(better), count(worse); b+w > 0 {
 		t.Errorf("got %d and %d files after a clean stop, want none", b, w)
+	}
+}
+
+// replaceLink atomically makes link a symbolic link to target.
+func replaceLink(t *testing.T, link, target string) {
+	t.Helper()
+	next := link + ".next"
+	if err := os.Symlink(target, next); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(next, link); err != nil {
+		t.Fatal(err)
 	}
 }
 
