@@ -151,10 +151,15 @@ func (f *fakeStore) hookCommit(hook func(context.Context, []store.Change) error)
 }
 
 // blockCommits makes commits wait until release is called or their context ends. entered receives a value for each
-// commit that starts waiting.
+// commit that starts waiting. A hook that is installed before the release applies to all following commits.
 func (f *fakeStore) blockCommits() (entered <-chan struct{}, release func()) {
 	in, gate := make(chan struct{}, 100), make(chan struct{})
 	f.hookCommit(func(ctx context.Context, _ []store.Change) error {
+		select {
+		case <-gate:
+			return nil
+		default:
+		}
 		in <- struct{}{}
 		select {
 		case <-gate:
@@ -163,10 +168,7 @@ func (f *fakeStore) blockCommits() (entered <-chan struct{}, release func()) {
 			return ctx.Err()
 		}
 	})
-	return in, sync.OnceFunc(func() {
-		f.hookCommit(nil)
-		close(gate)
-	})
+	return in, sync.OnceFunc(func() { close(gate) })
 }
 
 // failCommits makes every commit fail with err. A nil err ends that.
@@ -257,12 +259,6 @@ func (f *fakeStore) versionsRead() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.rows
-}
-
-// releaseKeepingHook unblocks the current commit, and installs hook for the following ones.
-func releaseKeepingHook(db *fakeStore, release func(), hook func(context.Context, []store.Change) error) {
-	release()
-	db.hookCommit(hook)
 }
 
 // nullStore accepts every commit immediately and stores nothing.

@@ -230,10 +230,7 @@ func TestQueuedWritesShareOneCommit(t *testing.T) {
 		if len(entered) != 1 {
 			t.Fatalf("got %d concurrent commits, want 1", len(entered))
 		}
-		releaseKeepingHook(db, release, func(_ context.Context, changes []store.Change) error {
-			sizes <- len(changes)
-			return nil
-		})
+		release()
 		synctest.Wait()
 		if len(sizes) != 1 || <-sizes != 2 { // one change for each cart
 			t.Error("the queued writes were not saved in one commit of two changes")
@@ -253,7 +250,8 @@ func TestStoreUnavailable(t *testing.T) {
 		waiting, too := c.begin("k", addN("A", 1)), other.begin("k", addN("B", 1))
 		began := time.Now()
 		full := fmt.Errorf("disk: %w", store.ErrUnavailable)
-		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { return full })
+		db.failCommits(full)
+		release()
 		// The first commit succeeds, and the second finds the store unavailable.
 		wantResponse(t, waiting, "A=3")
 		wantReason(t, (<-too).err, rules.NotDurable)
@@ -311,7 +309,8 @@ func TestFatalStoreError(t *testing.T) {
 		replayed := c.begin("k", addN("A", 1))
 		broken := errors.New("input/output error")
 		commits := 0
-		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { commits++; return broken })
+		db.hookCommit(func(context.Context, []store.Change) error { commits++; return broken })
+		release()
 		wantResponse(t, written, "A=2")
 		wantReason(t, (<-lost).err, rules.NotDurable)
 		<-replayed // its event is durable but the later state that it observed is not, so either outcome is correct
