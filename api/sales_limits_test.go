@@ -1,8 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,6 +73,74 @@ func TestKeepPricesKeepsLimits(t *testing.T) {
 	m, late := openPricedShop(t, keepPrices, new(uncachedCatalog).install)
 	m.complete(m.guestScene(), "").want(200)
 	m.open(late).want(409).wantContains("hold_unavailable")
+}
+
+// Release 0.4.0 took no hold with KeepPrices, or for a product without a price, so shops sent their own.
+func TestOwnHoldsStandInForALimit(t *testing.T) {
+	const bundle, small, large = 0, 1, 2 // the lines, with 1 of B, and 2 and 3 of A
+	const noLine, forCode = -1, -2
+	type own struct{ quantity, line int }
+	for name, test := range map[string]struct {
+		holds []own
+		want  int64
+	}{
+		"none":                      {nil, 5},
+		"one for all":               {[]own{{5, noLine}}, 5},
+		"one for each line":         {[]own{{2, small}, {3, large}}, 5},
+		"two without lines":         {[]own{{2, noLine}, {3, noLine}}, 5},
+		"one for all, with a line":  {[]own{{5, small}}, 5},
+		"only one line":             {[]own{{2, small}}, 5},
+		"the lines and a part":      {[]own{{6, noLine}}, 6},
+		"the lines and a named one": {[]own{{5, noLine}, {6, bundle}}, 11},
+		"a named part":              {[]own{{6, bundle}}, 11},
+		"too few for the lines":     {[]own{{4, noLine}}, 9},
+		"a gift for a code":         {[]own{{5, forCode}}, 10},
+	} {
+		for _, mode := range []string{"keep prices", "other currency", "draft", "listed"} {
+			t.Run(name+"/"+mode, func(t *testing.T) {
+				m, _ := openPricedShop(t, func(_ *Options, o *cart.Options) { o.KeepPrices = mode == "keep prices" })
+				m.limit(20)
+				currency := "EUR"
+				switch mode {
+				case "other currency":
+					currency = "USD"
+				case "draft":
+					drafts := new(rules.Catalogue)
+					drafts.LimitSales("A", 20)
+					m.catalog.Store(drafts)
+				}
+				c := m.atOwnPrice("B", currency)
+				for _, quantity := range []int{2, 3} {
+					const item = `{"sku":"A","quantity":%d,"options":{"size":"%[1]d"},"unit_price":{"amount":50,"currency":%q}}`
+					a := m.do("POST", c.path+lineItemsPath, fmt.Sprintf(item, quantity, currency), m.storefront...).want(200)
+					c.LineItems, c.seen = a.cart().LineItems, a.header.Get("Cart-Context")
+				}
+				slices.SortFunc(c.LineItems, func(a, b LineItem) int { return cmp.Compare(a.Quantity, b.Quantity) })
+
+				var holds []string
+				summed := int64(5)
+				for _, h := range test.holds {
+					subject := ""
+					if h.line == forCode {
+						subject = `,"discount_code":"GIFT"`
+					} else if h.line != noLine {
+						subject = fmt.Sprintf(`,"line_item_id":%q`, c.LineItems[h.line].ID)
+					}
+					holds = append(holds, fmt.Sprintf(`{"key":"sku:A","quantity":%d,"limit":30%s}`, h.quantity, subject))
+					summed += int64(h.quantity)
+				}
+				want := test.want
+				if mode == "listed" {
+					want = summed
+				}
+				opened := m.openWith(c, `{"holds":[`+strings.Join(holds, ",")+`]}`, m.storefront...).want(201)
+				opened.wantContains(`"key":"sku:A"`, `"limit":20`)
+				if got := opened.checkout().Holds[0].Quantity; got != want {
+					t.Errorf("got %d units, want %d", got, want)
+				}
+			})
+		}
+	}
 }
 
 func TestCountedSKUWaitsForTheCatalog(t *testing.T) {

@@ -5,18 +5,62 @@ import (
 	"cartd/internal/hold"
 )
 
-// catalogHolds returns a hold for each line whose SKU has a sales limit. limits is keyed by canonical SKU.
-func catalogHolds(offer *rules.View, limits map[string]int64) (holds []hold.Hold) {
-	if len(limits) == 0 {
-		return nil
+// allHolds returns a hold for each line whose SKU has a sales limit, followed by the shop's own holds.
+//
+// Release 0.4.0 took no holds for the SKUs in check.LimitOnly, so a shop may send its own for those lines. The hold of such a
+// line then has only the limit, or its units would count twice.
+func allHolds(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) (holds []hold.Hold) {
+	if len(check.SalesLimits) == 0 {
+		return own
 	}
+	covered := coveredLines(offer, check.LimitOnly, own)
 	for i := range offer.Lines {
 		l := &offer.Lines[i]
-		if limit, limited := limits[rules.CanonicalSKU(l.SKU)]; limited {
+		limit, limited := check.SalesLimits[rules.CanonicalSKU(l.SKU)]
+		switch {
+		case !limited:
+		case covered[l.ID]:
+			holds = append(holds, hold.Hold{Key: hold.SKUKey(l.SKU), Limit: limit})
+		default:
 			holds = append(holds, hold.Hold{Key: hold.SKUKey(l.SKU), Quantity: l.Quantity, Limit: limit, Line: l.ID})
 		}
 	}
-	return holds
+	return append(holds, own...)
+}
+
+// coveredLines returns the lines of the given SKUs whose units the shop's own holds include. Either the holds that name a
+// line have all its units, or the holds of its SKU have the units of all its lines. A hold that names another product's line,
+// or only a code, is for further units, such as a part of a bundle.
+func coveredLines(offer *rules.View, skus map[string]bool, own []hold.Hold) map[rules.LineID]bool {
+	if len(skus) == 0 || len(own) == 0 {
+		return nil
+	}
+	keys := make(map[rules.LineID]string)
+	unheldByLine := make(map[rules.LineID]int64)
+	unheldByKey := make(map[string]int64)
+	for i := range offer.Lines {
+		if l := &offer.Lines[i]; skus[rules.CanonicalSKU(l.SKU)] {
+			key := hold.SKUKey(l.SKU)
+			keys[l.ID] = key
+			unheldByLine[l.ID] = l.Quantity
+			unheldByKey[key] += l.Quantity
+		}
+	}
+	for _, h := range own {
+		namesItsLine := keys[h.Line] == h.Key
+		namesNothing := h.Line == rules.LineID{} && h.DiscountCode == ""
+		if namesItsLine {
+			unheldByLine[h.Line] = max(unheldByLine[h.Line]-h.Quantity, 0)
+		}
+		if namesItsLine || namesNothing {
+			unheldByKey[h.Key] = max(unheldByKey[h.Key]-h.Quantity, 0)
+		}
+	}
+	covered := make(map[rules.LineID]bool)
+	for line, key := range keys {
+		covered[line] = unheldByLine[line] == 0 || unheldByKey[key] == 0
+	}
+	return covered
 }
 
 func (c *checker) hold(h hold.Hold) {

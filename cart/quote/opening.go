@@ -2,6 +2,7 @@ package quote
 
 import (
 	"context"
+	"slices"
 
 	"cartd/cart"
 	"cartd/cart/rules"
@@ -39,6 +40,12 @@ var (
 // disagrees with the offer or the quote has a [Quote.Blocker]. In the last case Price also returns the quote. It never
 // changes the cart.
 func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.View, own []Adjustment) (Quote, []rules.Pair, error) {
+	return o.PriceWith(ctx, state, offer, Response{Adjustments: own})
+}
+
+// PriceWith is like [Opening.Price] for the adjustments in own, and adds the holds in own to the quote. It ignores the other
+// fields of own.
+func (o *Opening) PriceWith(ctx context.Context, state *rules.State, offer *rules.View, own Response) (Quote, []rules.Pair, error) {
 	s := o.request.service
 	ctx, span := s.begin(cart.ForCheckout(ctx), Checkout)
 	defer span.End()
@@ -58,7 +65,7 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 	case !check.OK():
 		return Quote{}, nil, errNotAvailable
 	}
-	response := Response{Adjustments: own}
+	response := Response{Adjustments: own.Adjustments}
 	asksShop := s.Asks(offer.State())
 	if asksShop {
 		shopCtx, cancel := s.shopContext(ctx)
@@ -91,7 +98,7 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		}
 	}
 	priced := q // o.quote may reach the shopper, so it gets no holds
-	priced.Holds = append(catalogHolds(offer, check.SalesLimits), response.Holds...)
+	priced.Holds = allHolds(offer, &check, slices.Concat(response.Holds, own.Holds))
 	priced.UnknownLimits = check.UnknownLimits
 	return priced, response.PrivateMetadata, nil
 }

@@ -26,6 +26,9 @@ type PriceCheck struct {
 
 	// SalesLimits has the lowest sales limit of each SKU that has one, by [CanonicalSKU].
 	SalesLimits map[string]int64
+	// LimitOnly has those SKUs in SalesLimits for which the catalog is no source of prices: all with
+	// [Catalogs.KeepPrices], and otherwise those that the products file does not sell in the cart's currency.
+	LimitOnly map[string]bool
 	// UnknownLimits has the canonical SKUs of the lines that need no price from the shop's endpoint, and for which it has
 	// not responded. It is set only if texts is false.
 	UnknownLimits []string
@@ -61,7 +64,7 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 			continue
 		}
 		p := c.product(currency, l.Key)
-		check.limitSales(l.Key, &p)
+		c.limitSales(&check, l.Key, &p)
 		if err := c.checkQuantity(s, &p, l.Key, quantity, shared); err != nil {
 			check.Unavailable = append(check.Unavailable, UnavailableLine{lineViewOf(l, quantity), *err})
 		}

@@ -60,7 +60,7 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 	}
 	switch p := c.product(currency, key); {
 	case p.source != unanswered:
-		check.limitSales(key, &p)
+		c.limitSales(check, key, &p)
 	case forDisplay:
 	case p.limited:
 		check.Unanswered = true
@@ -71,9 +71,19 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 }
 
 // limitSales records the sales limit of the line with the given key, if it is known to have one.
-func (p *PriceCheck) limitSales(key string, of *product) {
-	if of.limited && of.source != unanswered {
-		sku, _ := splitKey(key)
-		p.SalesLimits = withLowest(p.SalesLimits, CanonicalSKU(sku), of.salesLimit)
+func (c Catalogs) limitSales(check *PriceCheck, key string, of *product) {
+	if !of.limited || of.source == unanswered {
+		return
 	}
+	sku, _ := splitKey(key)
+	sku = CanonicalSKU(sku)
+	check.SalesLimits = withLowest(check.SalesLimits, sku, of.salesLimit)
+	unlisted := of.source == fromFile && !of.forSale
+	if !c.KeepPrices && !unlisted {
+		return
+	}
+	if check.LimitOnly == nil {
+		check.LimitOnly = make(map[string]bool)
+	}
+	check.LimitOnly[sku] = true
 }
