@@ -40,15 +40,19 @@ const selectGrants = `SELECT 'GRANT ' || privilege_type || ' ON ' || name || ' T
 	FROM created, model, aclexplode(coalesce(model.relacl, acldefault('r', model.relowner)))`
 
 // selectRowSecurity copies the model's row security and its policies, except those that an event trigger has already made.
-// A table that belongs to another role than the model stays usable by both owners. Views need no row security, because they
-// read their rows as the caller.
+// A table that belongs to another role than the model stays usable by both owners. Row security is not forced on the owner if
+// a policy cannot be copied, because the owner may depend on that policy. Views need no row security, because they read their
+// rows as the caller.
 var selectRowSecurity = `SELECT statement FROM created, model, LATERAL (
+		SELECT relforcerowsecurity AND NOT EXISTS (SELECT 1 FROM pg_policy
+			WHERE polrelid = model.oid AND (` + namesColumn("polqual") + ` OR ` + namesColumn("polwithcheck") + `))
+	) AS owner (forced), LATERAL (
 		SELECT 'ALTER TABLE ' || name || ' ENABLE ROW LEVEL SECURITY' WHERE relrowsecurity
 		UNION ALL SELECT 'ALTER TABLE ' || name || ' FORCE ROW LEVEL SECURITY'
-			WHERE relforcerowsecurity AND created.relowner = model.relowner
+			WHERE forced AND created.relowner = model.relowner
 		UNION ALL SELECT 'CREATE POLICY owner_of_' || model.relname || ' ON ' || name
 				|| ' TO ' || model.relowner::REGROLE::TEXT || ' USING (TRUE)'
-			WHERE relrowsecurity AND NOT relforcerowsecurity AND created.relowner <> model.relowner
+			WHERE relrowsecurity AND NOT forced AND created.relowner <> model.relowner
 		UNION ALL SELECT 'CREATE POLICY ' || quote_ident(polname) || ' ON ' || name
 				|| CASE WHEN polpermissive THEN '' ELSE ' AS RESTRICTIVE' END
 				|| ' FOR ' || CASE polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN 'UPDATE' WHEN 'd' THEN 'DELETE' ELSE 'ALL' END
@@ -60,9 +64,12 @@ var selectRowSecurity = `SELECT statement FROM created, model, LATERAL (
 // policyClause returns the SQL that yields a clause of CREATE POLICY from a column of pg_policy, or "" if that is NULL.
 // A condition on columns becomes FALSE, because the new table has other columns, or ones that mean something else.
 func policyClause(keyword, column string) string {
-	condition := "CASE WHEN strpos(" + column + "::TEXT, '{VAR ') > 0 THEN 'FALSE' ELSE pg_get_expr(" + column + ", polrelid) END"
+	condition := "CASE WHEN " + namesColumn(column) + " THEN 'FALSE' ELSE pg_get_expr(" + column + ", polrelid) END"
 	return "coalesce(' " + keyword + " (' || " + condition + " || ')', '')"
 }
+
+// namesColumn returns the SQL condition that an expression in pg_policy names a column.
+func namesColumn(expression string) string { return "strpos(" + expression + "::TEXT, '{VAR ') > 0" }
 
 // finish sets the owner and the privileges of the new objects. It ends the transaction's work, because it may change the role.
 func (s script) finish(ctx context.Context, tx *sql.Tx) error {

@@ -65,8 +65,11 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	if err != nil {
 		return s, err
 	}
-	if s.missing == 0 {
-		w.denied = ""
+	switch s.missing {
+	case 0:
+		w.denied, w.hidden = "", ""
+	case hiddenPayments:
+		return s, errHiddenPayments
 	}
 	ledger := sqlledger.New(s, w.opts.Options, nil)
 	if err := w.retained.ReinstateSaved(ctx, ledger); err != nil {
@@ -125,13 +128,13 @@ func (w *watched) saveRetained(last *state) {
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
 	facts := "id, " + w.access().missing + ", " + w.needsSerializable()
 	if !w.hasTimelines {
-		s = server{db: w.db, expression: "''"}
+		s = server{db: w.db, expression: "''", secured: w.secured}
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)
 		return s, false, err
 	}
 	const note = "UPDATE cartd_ledger SET timeline = " + timeline +
 		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
-	s = server{db: w.db, expression: incarnation}
+	s = server{db: w.db, expression: incarnation, secured: w.secured}
 	for {
 		var started time.Time
 		var timelineChanged bool

@@ -76,6 +76,7 @@ type server struct {
 	started     int64  // of the server process, in Unix microseconds; 0 if failovers are not detected
 
 	missing      dialect.Missing
+	secured      bool // see selectSecured
 	serializable bool // writes run under SERIALIZABLE; see needsSerializable
 }
 
@@ -143,7 +144,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confir
 		// Another process may have created the tables and started an attempt since the health check. This guard comes last,
 		// because a sale's claims make later attempts wait.
 		if s.missing != 0 && !t.ReadOnly() {
-			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+writing.missing+" = $1", int64(s.missing))
+			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+writingAccess(s.secured).missing+" = $1", int64(s.missing))
 		}
 		if confirm {
 			store.QueueConfirmation(b, "cartd_ledger")

@@ -68,7 +68,7 @@ func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err 
 
 // survey returns nil if the ledger is no longer on s, or has gained or lost tables.
 func (w *watched) survey(ctx context.Context, s server) (*survey, error) {
-	sql := selectSurvey + w.needsSerializable() + " = $2 AND " + s.expression + " = $3 AND " + writing.missing + " = $4"
+	sql := selectSurvey + w.needsSerializable() + " = $2 AND " + s.expression + " = $3 AND " + w.access().missing + " = $4"
 	if w.hasTimelines {
 		sql += " AND NOT (" + unnoted + ")"
 	}

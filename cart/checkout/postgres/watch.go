@@ -53,6 +53,7 @@ type watched struct {
 	// Only the health check loop uses these fields.
 	isSetUp, hasTimelines bool
 	distributed           bool
+	secured               bool // see selectSecured
 	hadTables             bool
 	followed              server
 	followedTo            time.Time       // according to the server's clock
@@ -61,6 +62,7 @@ type watched struct {
 	newest                newestRows      // as of the latest survey
 	warnedOfTables        bool
 	denied                string    // the tables in the last warning about privileges
+	hidden                string    // the tables in the last warning about row security
 	inspectedAt           time.Time // when extendIfPossible last read the schema
 	emptySince            time.Time
 }
@@ -276,6 +278,11 @@ func (w *watched) setUp(ctx context.Context) error {
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.distributed = isDistributed(version)
+	if !w.distributed {
+		if err := w.queryRow(ctx, selectSecured, &w.secured); err != nil && !unsupported(err) {
+			return err
+		}
+	}
 	w.hasTimelines, err = w.reportsTimeline(ctx)
 	return err
 }
