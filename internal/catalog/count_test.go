@@ -83,6 +83,18 @@ func TestCountsUnderAvailability(t *testing.T) {
 	wantQuantities(t, withColumn("In stock", "1", "2"), mapped, "A; B", `column "In stock", value "2"`)
 }
 
+// Release 0.4.0 ignored these numbers, which is right for days until delivery.
+func TestNumbersNeedAHeadingAboutStock(t *testing.T) {
+	for _, heading := range []string{"Availability", "Available", "is_in_stock", "Stock status"} {
+		file := withColumn(heading, "1", "14", "sold out", "2 weeks")
+		wantQuantities(t, file, withStock, "A; B; C sold out; D", `if the numbers are units in stock, use --products-columns`)
+
+		mapped := withStock
+		must(0, mapped.Columns.Set("stock="+heading))
+		wantQuantities(t, withColumn(heading, "1", "14", "sold out"), mapped, "A at most 1; B at most 14; C sold out", "")
+	}
+}
+
 func TestCountsWithSeparators(t *testing.T) {
 	file := func(count string, prices ...string) string {
 		text := "sku;title;price;stock;sales_limit\nA;a;" + prices[0] + ";" + count + ";" + count + "\n"

@@ -111,10 +111,23 @@ func (r *reader) noteAvailability() {
 	if _, isFlag := flagOf(cell); isFlag || r.mayBeTotal() {
 		return
 	}
-	if _, isCount := parseCount(cell, 0); isCount || roughCount.MatchString(cell) {
-		r.dialect.availableIsStock = true
+	if _, isCount := parseCount(cell, 0); !isCount && !roughCount.MatchString(cell) {
+		return
 	}
+	heading := r.layout.headings[available]
+	if among(foldHeading(heading), inStockHeadings) {
+		r.dialect.availableIsStock = true
+		return
+	}
+	r.tally(available, "this sets no limit, because it could be a delivery time or a code; if the numbers are units in stock, use "+
+		r.Columns.flagWith(assignment("stock", heading)))
 }
+
+// inStockHeadings are the folded headings of availability under which a number can only mean units.
+const inStockHeadings = "instock " + translatedInStock
+
+// translatedInStock has the translations of WooCommerce's heading "In stock?".
+const translatedInStock = "vorrätig enstock eninventario existencias opvoorraad emestoque"
 
 // roughCount matches a cell that is about units, although it is no plain count. "2 weeks" is not.
 var roughCount = regexp.MustCompile(`(?i)^([<>~] ?\d+|\d+ ?(\+|(pcs?|pieces?|units?|items?|left|in stock)\.?))$`)

@@ -371,7 +371,7 @@ var wooCommerceTranslated = &system{
 		kind:      "type typ tipo",
 		parentRef: "parent übergeordnetesprodukt superior genitore hoofd ascendente",
 		image:     "bilder imágenes immagine afbeeldingen imagens",
-		available: "vorrätig enstock eninventario existencias opvoorraad emestoque",
+		available: translatedInStock,
 		stock:     "bestand lager inventario magazzino voorraad estoque", //nolint:misspell // Spanish
 		backorders: "lieferrückstandeerlaubt lieferrückständeerlaubt autoriserlescommandesdeproduitsenrupture " +
 			"permitirreservasdeproductosagotados abilitagliordiniarretrati nabestellingentoestaan sãopermitidasencomendas",
