@@ -58,7 +58,6 @@ linters:
           allow:
             - $gostd
             - cartd/crdt$
-            - cartd/internal/base/supply$
             - cartd/internal/base/wire$
             - github.com/cespare/xxhash/v2
             - golang.org/x/text
@@ -85,7 +84,6 @@ linters:
             - ${config-path}/internal/hold/**
             - ${config-path}/internal/logpos/**
             - ${config-path}/internal/privacy/**
-            - ${config-path}/internal/recovery/**
             - "!${config-path}/cart/storetest/**"
             - "!$test"
           allow:
@@ -95,7 +93,6 @@ linters:
             - cartd/internal/hold$
             - cartd/internal/logpos$
             - cartd/internal/privacy$
-            - cartd/internal/recovery$
           deny:
             - pkg: cartd/internal
         # Pure packages use neither files nor the network.
@@ -210,7 +207,6 @@ linters:
             - cartd/internal/base
             - cartd/internal/hold$
             - cartd/internal/privacy$
-            - cartd/internal/recovery$
             - cartd/migrations$
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
@@ -364,7 +360,6 @@ linters:
             - cartd/internal/keyfile$
             - cartd/internal/node/
             - cartd/internal/ops/status$
-            - cartd/internal/recovery$
             - cartd/internal/webhook$
             - cartd/web$
             - github.com/coreos/go-systemd/v22/daemon

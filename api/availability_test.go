@@ -15,19 +15,17 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/hold"
 	"cartd/internal/testutil"
 )
 
 // cacheUsage gives the node a cache of the ledger's counts. After stop, the ledger seems to hang.
 func (m *fullShop) cacheUsage() (stop func()) {
-	usage := hold.NewCache(nil)
-	quotes := quote.New(quote.Options{Carts: m.service, Usage: usage})
-	checkouts := checkout.New(checkout.Options{Carts: longTimeoutCarts{m.service}, Ledger: m.ledger, Quotes: quotes, Usage: usage})
+	quotes := quote.New(quote.Options{Carts: m.service, TracksUsage: true})
+	checkouts := checkout.New(checkout.Options{Carts: longTimeoutCarts{m.service}, Ledger: m.ledger, Quotes: quotes})
 	m.shop = m.with(func(o *Options) { o.Quotes, o.Checkouts = quotes, checkouts })
 	ctx, stop := context.WithCancel(m.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { usage.Run(ctx, checkouts) })
+	running.Go(func() { quotes.TrackUsage(ctx, checkouts.ProductUsages) })
 	m.t.Cleanup(running.Wait)
 	return stop
 }

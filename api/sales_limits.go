@@ -8,7 +8,6 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/supply"
 )
 
 var errLimitsUnanswered = &rules.Error{Reason: quote.Unavailable, Detail: "the shop's catalog endpoint does not respond; retry later"}
@@ -44,7 +43,7 @@ func (s *Server) salesLimits(r *http.Request) (*SalesLimitList, error) {
 		return nil, err
 	}
 	for i, p := range products {
-		if p.Status == supply.Unknown {
+		if p.Status == rules.SupplyUnknown {
 			return nil, errLimitsUnanswered
 		}
 		usage := usages[q.skus[i]]

@@ -7,7 +7,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/base/supply"
 )
 
 // pricing holds the [Options] that determine prices.
@@ -73,7 +72,7 @@ func (p Prices) Check(state *crdt.State, texts bool) rules.PriceCheck {
 }
 
 // Supply returns the terms of a valid SKU without options. Like [Prices.Check], it notes a missing or stale item.
-func (p Prices) Supply(currency, sku string) supply.Product { return p.catalogs.Supply(currency, sku) }
+func (p Prices) Supply(currency, sku string) rules.Supply { return p.catalogs.Supply(currency, sku) }
 
 // SalesLimits iterates over the sales limits of the products file; see [rules.Catalogue.SalesLimits].
 func (p Prices) SalesLimits() iter.Seq2[string, int64] { return p.catalogs.File.SalesLimits() }

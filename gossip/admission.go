@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -162,17 +163,42 @@ func (a *admission) pending() bool {
 	return false
 }
 
+// Database is a store that the nodes of a region share.
+type Database interface {
+	// WriteProbe stores a value for at least the duration of a comparison.
+	WriteProbe(ctx context.Context, value int64) error
+	// FindProbes reports which of two values are stored, as of one snapshot.
+	FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOther bool, err error)
+}
+
+// DatabaseReport describes the state of a node's comparisons.
+type DatabaseReport struct {
+	Pending   bool            // a first comparison is in progress
+	RefusedBy string          // name of the process that keeps this newcomer from serving, if any
+	Different []OtherDatabase // of live processes
+	Err       error           // why this node's database failed in the latest comparison
+}
+
+// OtherDatabase names a process that has another database.
+type OtherDatabase struct {
+	Name      string
+	Member    bool // it was admitted before the difference was found
+	Unrelated bool // it serves without this region, and this node's seeds do not lead to it
+}
+
 // Databases reports how [Options.Database] compares with the databases of other nodes. A joining node should not become
 // active while a comparison is pending or while it is refused.
-func (n *Node) Databases() samedb.Report {
+func (n *Node) Databases() DatabaseReport {
 	a := n.members.admission
 	if a == nil {
-		return samedb.Report{}
+		return DatabaseReport{}
 	}
-	report := samedb.Report{Pending: a.pending()}
+	report := DatabaseReport{Pending: a.pending()}
 	_, report.RefusedBy = a.standing()
 	members, _ := a.members()
-	report.Different = a.roster.Different(members)
+	for _, d := range a.roster.Different(members) {
+		report.Different = append(report.Different, OtherDatabase(d))
+	}
 	if len(members) > 0 { // otherwise no comparison would clear the error
 		report.Err = a.roster.Err()
 	}

@@ -100,7 +100,7 @@ func TestAdmissionRefusesAnotherDatabase(t *testing.T) {
 		stray.redirect(w.right)
 		testutil.Sleep(nextComparison)
 		expect(t, "linked with the right database", linked(a, b, stray), true)
-		expect(t, "report", stray.Databases(), samedb.Report{})
+		expect(t, "report", stray.Databases(), DatabaseReport{})
 	})
 }
 
@@ -119,7 +119,7 @@ func TestAdmissionAtAReusedAddress(t *testing.T) {
 				expect(t, "kept from serving by nodes that are not its seeds", staging.isRefused(), false)
 				staging.SetState(replication.Active)
 				testutil.Sleep(nextComparison)
-				expect(t, "differences", a.Databases().Different, []samedb.Difference{{Name: staging.Status().Self.Name, Unrelated: true}})
+				expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: staging.Status().Self.Name, Unrelated: true}})
 
 				w.wrong.down.Store(true)
 				second := w.established(4, w.wrong, 3)
@@ -127,7 +127,7 @@ func TestAdmissionAtAReusedAddress(t *testing.T) {
 				staging = w.established(3, w.wrong, 4)
 				testutil.Sleep(time.Minute)
 				expect(t, "apart after starts during an outage", linked(a, b) && linked(staging, second), true)
-				expect(t, "report", a.Databases(), samedb.Report{})
+				expect(t, "report", a.Databases(), DatabaseReport{})
 			})
 		})
 	}
@@ -162,7 +162,7 @@ func TestAdmissionOutlastsAPartitionWithTwoPrimaries(t *testing.T) {
 		expect(t, "a node yields", a.isRefused() || b.isRefused(), false)
 		a.redirect(w.wrong)
 		testutil.Sleep(nextComparison)
-		expect(t, "report", a.Databases(), samedb.Report{})
+		expect(t, "report", a.Databases(), DatabaseReport{})
 	})
 }
 

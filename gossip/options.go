@@ -11,7 +11,6 @@ import (
 	"slices"
 
 	"cartd/gossip/replication"
-	"cartd/internal/base/samedb"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -36,7 +35,7 @@ type Options struct {
 	Tolerate int // number of nodes that may fail at once (default 1)
 	Carts    replication.Carts
 	Log      replication.LogCarts // nil unless the region's nodes share a store that keeps a change log
-	Database samedb.Database      // the shared store, if any; nodes with another one are not admitted
+	Database Database             // the shared store, if any; nodes with another one are not admitted
 	Network  Network              // default Internet
 	Logger   *slog.Logger
 

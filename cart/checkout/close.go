@@ -96,7 +96,7 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt
 	}
 	var head Head
 	var soldBy ID
-	recordSale := s.usage.BeginSale(c.Holds)
+	recordSale := s.quotes.BeginSale(c.Holds)
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		head, soldBy, err = s.ledger.Sell(ctx, sale)
 		return err

@@ -52,8 +52,6 @@ type Options struct {
 	Logger *slog.Logger
 	// Quotes prices an offer when its checkout is opened. If nil, there is no quote endpoint.
 	Quotes *quote.Service
-	// Usage, if not nil, learns of this service's sales.
-	Usage *hold.Cache
 	// SeparateGuestOrders keeps a guest cart that had a sale before a login out of the customer's export. The customer
 	// cannot read its checkouts up to that sale either.
 	SeparateGuestOrders bool
@@ -73,7 +71,6 @@ type Service struct {
 	carts     fullCarts
 	ledger    fullLedger
 	quotes    *quote.Service
-	usage     *hold.Cache
 	ttl       time.Duration
 	timeout   time.Duration
 	gate      func() error
@@ -107,7 +104,7 @@ func New(o Options) *Service {
 		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
-		separateGuestOrders: o.SeparateGuestOrders, usage: o.Usage,
+		separateGuestOrders: o.SeparateGuestOrders,
 	}
 	s.ledger = completeLedger(o.Ledger, s.now)
 	if o.QueueDir != "" {

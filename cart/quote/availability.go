@@ -6,14 +6,13 @@ import (
 	"slices"
 
 	"cartd/cart/rules"
-	"cartd/internal/base/supply"
 	"cartd/internal/hold"
 )
 
 // Products returns the catalog's terms for valid, canonical SKUs. It asks the shop at most once.
-func (s *Service) Products(ctx context.Context, currency string, skus []string) []supply.Product {
+func (s *Service) Products(ctx context.Context, currency string, skus []string) []rules.Supply {
 	prices := s.pricer.Prices()
-	products := make([]supply.Product, len(skus))
+	products := make([]rules.Supply, len(skus))
 	lookUp := func() {
 		for i, sku := range skus {
 			products[i] = prices.Supply(currency, sku)
@@ -30,24 +29,45 @@ func (s *Service) Products(ctx context.Context, currency string, skus []string) 
 }
 
 // Availability is like [Service.Products], but each status also reflects the sales and payments so far.
-func (s *Service) Availability(ctx context.Context, currency string, skus []string) []supply.Product {
+func (s *Service) Availability(ctx context.Context, currency string, skus []string) []rules.Supply {
 	products := s.Products(ctx, currency, skus)
 	limited, positions := make([]string, 0, 8), make([]int, 0, 8)
 	for i, p := range products {
-		if p.Limited && p.Status == supply.Available {
+		if p.Limited && p.Status == rules.SupplyAvailable {
 			limited = append(limited, skus[i])
 			positions = append(positions, i)
 		}
 	}
 	for i, reading := range s.usage.Read(ctx, limited) {
 		p := &products[positions[i]]
-		p.Status = supply.Unknown
+		p.Status = rules.SupplyUnknown
 		if reading.Fresh {
-			p.Status = supply.After(*p, reading.Sold, reading.Pending)
+			p.Status = statusAfter(p, reading.Usage)
 		}
 	}
 	return products
 }
+
+// statusAfter returns the status of a limited product that is otherwise available, given the units that are taken.
+func statusAfter(p *rules.Supply, taken hold.Usage) rules.SupplyStatus {
+	switch unsold := p.SalesLimit - taken.Sold; {
+	case unsold < p.Smallest:
+		return rules.SupplySoldOut
+	case unsold-taken.Pending < p.Smallest:
+		return rules.SupplyInPayment
+	}
+	return rules.SupplyAvailable
+}
+
+// TrackUsage keeps the service's counts of limited products up to date until ctx is done. It requires [Options.TracksUsage].
+// read asks the ledger, and may leave out the SKUs that are unused.
+func (s *Service) TrackUsage(ctx context.Context, read func(ctx context.Context, skus []string) (map[string]hold.Usage, error)) {
+	s.usage.Run(ctx, read)
+}
+
+// BeginSale lets the counts reflect this node's own sales at once. Call it before the ledger is asked for a sale with the given
+// holds, and call record if that request has made the sale.
+func (s *Service) BeginSale(holds []hold.Hold) (record func()) { return s.usage.BeginSale(holds) }
 
 // limitWarnings returns a warning for each line whose SKU has more units in v than are left unsold, unless check already
 // rejects the line. Pending payments do not count, because one may be the shopper's own.

@@ -3,6 +3,7 @@ package quote
 import (
 	"cmp"
 	"context"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -41,8 +42,8 @@ type Options struct {
 	Timeout time.Duration // for each call to one of the shop's endpoints; DefaultTimeout if zero
 	// Gate, if not nil, is called for each quote. While it returns an error, the shop is treated as not responding.
 	Gate func() error
-	// Usage tells how much of the limited products is sold. If it is nil, that is unknown.
-	Usage *hold.Cache
+	// TracksUsage says that the caller runs [Service.TrackUsage]. Otherwise it is unknown how much of a limited product is sold.
+	TracksUsage bool
 }
 
 // DefaultTimeout is the default of [Options.Timeout].
@@ -63,9 +64,12 @@ type Service struct {
 
 // New returns a Service.
 func New(o Options) *Service {
-	s := &Service{carts: o.Carts, pricer: noCatalog{}, shop: o.Shop, timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate, usage: o.Usage}
+	s := &Service{carts: o.Carts, pricer: noCatalog{}, shop: o.Shop, timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate}
 	if p, ok := o.Carts.(Pricer); ok {
 		s.pricer = p
+	}
+	if o.TracksUsage {
+		s.usage = hold.NewCache(func() iter.Seq2[string, int64] { return s.pricer.Prices().SalesLimits() })
 	}
 	if s.gate == nil {
 		s.gate = func() error { return nil }

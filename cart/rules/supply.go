@@ -1,24 +1,42 @@
 package rules
 
-import "cartd/internal/base/supply"
+// Supply is what the catalog says about the availability of a SKU.
+type Supply struct {
+	Status     SupplyStatus // from a catalog, without regard to the sales limit
+	Limited    bool
+	SalesLimit int64 // valid if Limited
+	Smallest   int64 // the lowest quantity in which it is sold
+}
+
+// SupplyStatus is the availability of a product, as the API spells it.
+type SupplyStatus string
+
+// The statuses of a product.
+const (
+	SupplyAvailable  SupplyStatus = "available"
+	SupplyInPayment  SupplyStatus = "in_payment" // pending payments have the last units
+	SupplySoldOut    SupplyStatus = "sold_out"
+	SupplyNotForSale SupplyStatus = "not_for_sale"
+	SupplyUnknown    SupplyStatus = "unknown" // the catalog or the ledger has not responded
+)
 
 // Supply returns the terms on which a valid SKU without options is sold in a currency.
-func (c Catalogs) Supply(currency, sku string) supply.Product {
+func (c Catalogs) Supply(currency, sku string) Supply {
 	p := c.product(currency, sku)
 	switch p.source {
 	case noCatalog:
-		return supply.Product{Status: supply.Available} // carts accept any SKU
+		return Supply{Status: SupplyAvailable} // carts accept any SKU
 	case unanswered:
-		return supply.Product{Status: supply.Unknown}
+		return Supply{Status: SupplyUnknown}
 	}
 	step := max(p.step, 1)
 	steps := (max(p.minimum, 1)-1)/step + 1
-	result := supply.Product{Status: supply.Available, Limited: p.limited, SalesLimit: p.salesLimit, Smallest: steps * step}
+	result := Supply{Status: SupplyAvailable, Limited: p.limited, SalesLimit: p.salesLimit, Smallest: steps * step}
 	switch {
 	case !p.forSale:
-		result.Status = supply.NotForSale
+		result.Status = SupplyNotForSale
 	case p.maximum >= 0 && p.maximum < result.Smallest:
-		result.Status = supply.SoldOut
+		result.Status = SupplySoldOut
 	}
 	return result
 }

@@ -140,11 +140,8 @@ func (c *Cache) evictLocked() {
 	delete(c.entries, oldest)
 }
 
-// Source reads the ledger for a [Cache].
-type Source interface {
-	// ProductUsages may leave out the SKUs that are unused.
-	ProductUsages(ctx context.Context, skus []string) (map[string]Usage, error)
-}
+// Source reads the ledger for a [Cache]. It may leave out the SKUs that are unused.
+type Source func(ctx context.Context, skus []string) (map[string]Usage, error)
 
 // Run keeps the cache up to date until ctx is done. It reads nothing while it knows no limited SKU.
 func (c *Cache) Run(ctx context.Context, source Source) {
@@ -218,7 +215,7 @@ func (c *Cache) refresh(ctx context.Context, source Source, due func(*entry) boo
 	}
 
 	began := time.Now()
-	usages, err := source.ProductUsages(ctx, skus)
+	usages, err := source(ctx, skus)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()

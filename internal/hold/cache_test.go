@@ -41,7 +41,7 @@ func (c *cached) ProductUsages(ctx context.Context, skus []string) (map[string]U
 func withCache(t *testing.T, delay time.Duration, test func(*cached)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cached{Cache: NewCache(nil), t: t, delay: delay}
-		go c.Run(t.Context(), c)
+		go c.Run(t.Context(), c.ProductUsages)
 		test(c)
 	})
 }
@@ -152,7 +152,7 @@ func TestDistantLedgerBeforeTheFirstShopper(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		listed := func() iter.Seq2[string, int64] { return maps.All(map[string]int64{"SHOE": 10}) }
 		c := &cached{Cache: NewCache(listed), t: t, delay: 300 * time.Millisecond}
-		go c.Run(t.Context(), c)
+		go c.Run(t.Context(), c.ProductUsages)
 		c.sold.Store(10)
 		testutil.Sleep(3 * time.Second)
 		c.want("after a sell-out elsewhere", fresh(10))

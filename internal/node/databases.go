@@ -5,12 +5,12 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/store"
-	"cartd/internal/base/samedb"
+	"cartd/gossip"
 	"cartd/internal/ops/status"
 )
 
 // sharedDatabase returns the database that the node must share with its region, or nil if it has a local store.
-func (n *Node) sharedDatabase() samedb.Database {
+func (n *Node) sharedDatabase() gossip.Database {
 	if db, ok := store.As[*postgres.Store](n.store); ok {
 		return db
 	}
@@ -39,7 +39,7 @@ func (n *Node) databaseRefusal() string {
 }
 
 // fillDatabases adds the results of comparing databases with other nodes.
-func fillDatabases(doc *status.Document, report samedb.Report) {
+func fillDatabases(doc *status.Document, report gossip.DatabaseReport) {
 	doc.DatabaseUncompared = errorText(report.Err)
 	for _, p := range report.Different {
 		doc.OtherDatabases = append(doc.OtherDatabases, status.OtherDatabase{Node: p.Name, Member: p.Member, Unrelated: p.Unrelated})

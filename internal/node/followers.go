@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"cartd/cart/checkout/sqlledger"
 	"cartd/gossip/replication"
-	"cartd/internal/recovery"
 )
 
 // Only a few nodes of a region, the ledger's followers, read and retain every sale. A node announces that it is one only while
@@ -52,13 +52,12 @@ const (
 // exchangeChecks ends this node's wait once one of its stand-ins has found the ledger complete, or none is linked. Later
 // followers do not count, because they never read the lost sales. Checks are announced only while some node waits.
 func (n *Node) exchangeChecks() {
-	state := n.sales.ledger.Recovery()
-	passed, noticed := state.Progress()
-	waiting := noticed != recovery.Check{}
+	passed, noticed := n.sales.ledger.HealthChecks()
+	waiting := noticed != sqlledger.HealthCheck{}
 	var peerWaits, standInLinked, confirmed bool
 	n.region.Core().EachAnnouncement(checkTopic, func(peer replication.Member, linked bool, value string) {
 		var waits bool
-		var check recovery.Check
+		var check sqlledger.HealthCheck
 		if _, err := fmt.Sscanf(value, checkFormat, &waits, &check.Server, &check.At); err != nil || !linked {
 			return
 		}
@@ -69,10 +68,10 @@ func (n *Node) exchangeChecks() {
 		}
 	})
 	if confirmed || !standInLinked {
-		state.Resume(noticed)
+		n.sales.ledger.Resume(noticed)
 	}
 	if !waiting && !peerWaits {
-		passed = recovery.Check{}
+		passed = sqlledger.HealthCheck{}
 	}
 	_ = n.region.Announce(checkTopic, fmt.Sprintf(checkFormat, waiting, passed.Server, passed.At)) // within the limits
 }

@@ -2,14 +2,12 @@ package node
 
 import (
 	"context"
-	"iter"
 	"strings"
 
 	"cartd/api"
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/internal/backend"
-	"cartd/internal/hold"
 	"cartd/internal/ops/status"
 )
 
@@ -18,7 +16,6 @@ type pricing struct {
 	quotes  *quote.Service
 	catalog *backend.Catalog // nil without --catalog-url
 	shop    *backend.Quotes  // nil without --quote-url
-	usage   *hold.Cache      // nil without a ledger
 	gate    gate
 	limits  gate // only warns
 }
@@ -71,10 +68,7 @@ func (p *pricing) close(context.Context) error {
 // startQuotes creates the quote service.
 func (n *Node) startQuotes() {
 	p := &n.pricing
-	if n.hasCheckout() {
-		p.usage = hold.NewCache(func() iter.Seq2[string, int64] { return n.service.Prices().SalesLimits() })
-	}
-	o := quote.Options{Carts: n.service, Timeout: n.config.Shop.Timeout, Usage: p.usage}
+	o := quote.Options{Carts: n.service, Timeout: n.config.Shop.Timeout, TracksUsage: n.hasCheckout()}
 	if p.shop != nil {
 		o.Shop = p.shop
 	}

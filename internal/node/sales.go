@@ -110,7 +110,6 @@ func (n *Node) startSales() *checkout.Service {
 	o := checkout.Options{
 		Carts: n.service, Ledger: c.Hooks.Ledger, TTL: c.Checkout.TTL, Region: c.Cluster.Region, CartJSON: api.CartJSON, Logger: n.log,
 		Timeout: c.Checkout.LedgerTimeout, Quotes: n.pricing.quotes, SeparateGuestOrders: c.Checkout.SeparateGuestOrders,
-		Usage: n.pricing.usage,
 	}
 	if c.usesDataDir() {
 		o.QueueDir = c.DataDir
@@ -131,7 +130,7 @@ func (n *Node) startSales() *checkout.Service {
 	n.background(checkouts.Run)
 	n.background(func(ctx context.Context) {
 		// These reads have priority over openings, because reporting a sell-out reduces their number.
-		o.Usage.Run(checkout.WithPriority(ctx, checkout.PriorityCompletion), checkouts)
+		o.Quotes.TrackUsage(checkout.WithPriority(ctx, checkout.PriorityCompletion), checkouts.ProductUsages)
 	})
 	return checkouts
 }
@@ -195,7 +194,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		},
 	}
 	report.LedgerID, report.Refusal, report.Uncompared = s.gate.status()
-	report.Follower = s.ledger != nil && s.ledger.Recovery().Follower.Load()
+	report.Follower = s.ledger != nil && s.ledger.WasFollowing()
 	report.Incomplete = s.auditor.loss()
 	if l := s.counts.Load(); l != nil {
 		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice

@@ -32,7 +32,7 @@
 // sales, cancellations, payment attempts and erasures for Options.Lag. It retains its own immediately. A follower also
 // reads those of other processes, including ones from before it started, after each health check. Every process is a
 // follower unless [sqlledger.Ledger.SetFollower] relieves it; it then reads only erasures, and after an outage or
-// a rollback it stays unavailable until it is resumed through [sqlledger.Ledger.Recovery].
+// a rollback it stays unavailable until [sqlledger.Ledger.Resume] is called.
 //
 // Each transaction begins with a guard that fails on any server other than the one last checked. The next health check
 // reinserts the missing rows. Other processes need time to do the same, so the first process to see a new timeline

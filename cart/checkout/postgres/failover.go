@@ -86,7 +86,7 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 			return s, err
 		case complete && !needsFollowers:
 			w.skipped = w.skipped && w.followedAt.Load() == nil
-			w.recovery.Pass(check)
+			w.recovery.pass(check)
 			w.retained.Release(begin)
 			return s, nil
 		}
@@ -96,11 +96,11 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	if err := w.retained.Reinstate(ctx, ledger); err != nil {
 		return s, err
 	}
-	w.recovery.Pass(check)
+	w.recovery.pass(check)
 	switch {
 	case unsettled:
 		return s, errSettling
-	case needsFollowers && w.recovery.MustWait(check):
+	case needsFollowers && w.recovery.mustWait(check):
 		w.newest = newestRows{} // the wait covers their loss
 		return s, errFollowers
 	}

@@ -51,13 +51,13 @@ func (w *watched) follow(ctx context.Context, s server) error {
 	if !follower {
 		w.followedAt.Store(nil)
 		w.skipped = true
-		w.recovery.Follower.Store(false)
+		w.recovery.follower.Store(false)
 		return w.retainListed(ctx, s, selectErased, func(found *survey) time.Time { return found.lastErasure })
 	}
 	err := w.retainListed(ctx, s, selectDecided, (*survey).lastChange)
 	if err == nil {
 		w.followedAt.Store(new(time.Now()))
-		w.recovery.Follower.Store(true)
+		w.recovery.follower.Store(true)
 	}
 	return err
 }

@@ -25,8 +25,8 @@ func TestRelievedProcess(t *testing.T) {
 	n.awaitCheck()
 	execute(t, server.URL, "UPDATE cartd_ledger_checkouts SET decided_at = decided_at - INTERVAL '30 minutes'")
 	n.await("the process takes the changed times for a rollback, and waits", func() bool {
-		_, noticed := n.l.Recovery().Progress()
-		n.l.Recovery().Resume(noticed)
+		_, noticed := n.l.HealthChecks()
+		n.l.Resume(noticed)
 		return noticed.At != 0
 	})
 	n.l.SetFollower(true)
@@ -56,9 +56,9 @@ func TestRelievedProcessSendsWaitingEvents(t *testing.T) {
 // awaitCheck waits until a health check that began after the call has passed.
 func (n node) awaitCheck() {
 	for range 2 {
-		before, _ := n.l.Recovery().Progress()
+		before, _ := n.l.HealthChecks()
 		n.await("a check passes", func() bool {
-			passed, _ := n.l.Recovery().Progress()
+			passed, _ := n.l.HealthChecks()
 			return passed != before
 		})
 	}

@@ -15,7 +15,6 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
 	"cartd/internal/additions"
-	"cartd/internal/recovery"
 )
 
 const (
@@ -48,7 +47,7 @@ type watched struct {
 
 	relieved   atomic.Bool               // other processes are the followers
 	followedAt atomic.Pointer[time.Time] // when follow last read all changes; nil if it has skipped some since
-	recovery   recovery.State
+	recovery   recovery
 
 	// Only the health check loop uses these fields.
 	isSetUp, hasTimelines bool

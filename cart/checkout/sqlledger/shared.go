@@ -1,12 +1,12 @@
 package sqlledger
 
-import "cartd/internal/recovery"
-
 // sharedDatabase is a [Database] on a server that many processes use.
 type sharedDatabase interface {
 	SetFollower(follower bool)
 	Following() bool
-	Recovery() *recovery.State
+	WasFollowing() bool
+	HealthChecks() (passed, noticed HealthCheck)
+	Resume(noticed HealthCheck)
 	RelievedSummary() *Summary
 	Connections() (pool, allowed int)
 	AwaitingMigration() []string
@@ -26,13 +26,38 @@ func (l *Ledger) Following() bool {
 	return ok && db.Following()
 }
 
-// Recovery returns the state through which the caller of SetFollower must resume a relieved process after an outage or a
-// rollback.
-func (l *Ledger) Recovery() *recovery.State {
+// WasFollowing reports whether this process read all sales when it last reached the ledger.
+func (l *Ledger) WasFollowing() bool {
+	db, ok := l.db.(sharedDatabase)
+	return ok && db.WasFollowing()
+}
+
+// HealthCheck identifies a health check of a shared database.
+type HealthCheck struct {
+	Server uint32 // changes when the server is restarted or replaced
+	At     int64  // when the check began, in Unix microseconds of the server's clock
+}
+
+// Covers reports whether c began on the same server as other, and no earlier. No check covers the zero one.
+func (c HealthCheck) Covers(other HealthCheck) bool {
+	return other != HealthCheck{} && c.Server == other.Server && c.At >= other.At
+}
+
+// HealthChecks returns the latest check after which the ledger had all changes that this process retains. If the process is no
+// follower and waits after an outage or a rollback, noticed is the check that began the wait. Otherwise it is zero.
+func (l *Ledger) HealthChecks() (passed, noticed HealthCheck) {
 	if db, ok := l.db.(sharedDatabase); ok {
-		return db.Recovery()
+		return db.HealthChecks()
 	}
-	return new(recovery.State)
+	return HealthCheck{}, HealthCheck{}
+}
+
+// Resume ends the wait that began at noticed. The caller of SetFollower must call it once a follower has passed a check that
+// covers noticed.
+func (l *Ledger) Resume(noticed HealthCheck) {
+	if db, ok := l.db.(sharedDatabase); ok {
+		db.Resume(noticed)
+	}
 }
 
 // Connections returns how many connections this process may open, and how many the server allows in all. Each is 0 if it is

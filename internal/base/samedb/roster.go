@@ -47,14 +47,6 @@ type Difference struct {
 	Unrelated bool // it serves without this region, and this node's seeds do not lead to it
 }
 
-// Report describes the state of a node's comparisons.
-type Report struct {
-	Pending   bool         // a first comparison is in progress
-	RefusedBy string       // name of the process that keeps this newcomer from serving, if any
-	Different []Difference // live processes with another database
-	Err       error        // why this node's database failed in the latest comparison
-}
-
 // Roster records which processes a node has admitted or refused. The zero value is empty. It is safe for concurrent use.
 type Roster struct {
 	mu      sync.Mutex
