@@ -57,6 +57,7 @@ func reportErasure(w http.ResponseWriter, found bool, uncertain privacy.IDs) {
 	}
 	if len(ids) > 0 {
 		w.Header().Set(uncertainHeader, strings.Join(ids, ", "))
+		exchangeOf(w).ensureRecord().uncertain = ids // the caller may not read the header
 	}
 }
 

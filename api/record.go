@@ -30,6 +30,7 @@ const (
 // record collects the ids that an action concerns. It must never hold personal data, which an erasure could not reach.
 type record struct {
 	carts, checkouts []string
+	uncertain        []string // the ids in Cart-Uncertain
 	written          bool
 }
 
@@ -87,6 +88,9 @@ func (x *exchange) recordAction(problem string) {
 		line := slog.NewRecord(time.Now(), slog.LevelInfo, "privileged action", 0)
 		line.AddAttrs(common...)
 		line.AddAttrs(slog.Any("carts", idsOfPart(carts, part)), slog.Any("checkouts", idsOfPart(checkouts, part)))
+		if part == 0 && len(x.record.uncertain) > 0 {
+			line.AddAttrs(slog.Any("uncertain", x.record.uncertain))
+		}
 		if parts > 1 {
 			line.AddAttrs(slog.Int("part", part+1), slog.Int("parts", parts))
 		}

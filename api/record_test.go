@@ -22,7 +22,7 @@ type recorded struct {
 	RequestID                          string `json:"request_id"`
 	SentToPeer                         bool   `json:"sent_to_peer"`
 	Attempt, Part, Parts               int
-	Carts, Checkouts                   []string
+	Carts, Checkouts, Uncertain        []string
 }
 
 // recordLog is the log of a node that logs only errors, and no requests.
