@@ -75,12 +75,13 @@ inBrowser('automatic fields follow the country, also during autofill', desktop, 
 });
 
 inBrowser("a shop's own fields are validated and posted, and replace none of cartd's", desktop, async (page) => {
-  const hidden = ['csrf', 'submit', 'checkout_id', 'checkout.id', 'cart_token[]', 'JWT'].map((name) => `<input type="hidden" name="${name}" value="x">`);
+  const hidden = ['csrf', 'submit', 'checkout_id', 'checkout.id', 'cart_token[]', 'JWT'].map((name) => `<input slot="fields" type="hidden" name="${name}" value="x">`);
   await open(page, withInline.replace('</cartd-cart>', `${hidden.join('')}
     <p slot="fields"><input type="radio" name="method" value="card"><input type="radio" name="method" value="bank" checked>
       <select name="wrap"><option>no<option selected>yes</select><input name="off" required disabled></p>
-    <label slot="footer"><input type="checkbox" name="age" required> I am 18</label>
-    <form slot="footer"><input name="newsletter" required></form><p slot="empty"><input name="search" required></p></cartd-cart>`));
+    <label slot="fields"><input type="checkbox" name="age" required> I am 18</label>
+    <form slot="fields"><input name="newsletter" required></form><input type="hidden" name="unslotted" value="x">
+    <p slot="footer"><input name="zip" required><input name="friend" value="x"></p><p slot="empty"><input name="search" required></p></cartd-cart>`));
   await button(page, 'Add to cart').click();
   await fillDetails(page, 'fields@shop.example');
   await expectTotal(page, '€18.90');

@@ -45,12 +45,14 @@ export function belongsToAnotherAdd(control: Control, add: Element): boolean {
   return rows.length > 1 && sequence.slice(sequence.indexOf(control)).find(isAdd) !== add;
 }
 
-/** Returns the shop's own fields in a <cartd-cart>, or undefined after reporting one that is invalid. */
+/**
+ * Returns the shop's own fields in a <cartd-cart>, or undefined after reporting one that is invalid. Controls in other slots
+ * may have nothing to do with the checkout.
+ */
 export function shopFields(cart: Element): Entry[] | undefined {
-  const controls = findAll<Control>(cart, controlSelector).filter((control) => !control.closest('[form], cartd-cart :is(form, [slot=empty])'));
-  // A child without a slot is not shown, so the shopper could not correct it.
-  const shown = controls.filter((control) => control.closest('cartd-cart > *')?.assignedSlot);
-  if (!reportValidity(shown)) return undefined;
+  const belongs = (control: Control) => control.closest('cartd-cart > [slot=fields]') && !control.closest('[form], cartd-cart form');
+  const controls = findAll<Control>(cart, controlSelector).filter(belongs);
+  if (!reportValidity(controls)) return undefined;
   return controls.flatMap(entriesOf).filter(([name]) => !reservedName.test(name));
 }
 
