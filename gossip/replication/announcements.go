@@ -70,7 +70,7 @@ func (c *Core) Announcements(topic string) (others []Announcement, complete bool
 	defer c.mu.Unlock()
 	others = c.peerAnnouncementsLocked()
 	complete = c.heardAllPeersLocked() && !c.awaitsRegionsLocked()
-	for _, r := range c.recordsLocked() {
+	for _, r := range append(c.knownRecordsLocked(), c.onlyRecalledLocked()...) {
 		others = append(others, r.Announcements...)
 		complete = complete && r.Announced
 	}

@@ -91,24 +91,24 @@ func (c *Core) ensureRegionLocked(name string) *region {
 	return r
 }
 
-// ReachesAll reports whether all known remote regions are reachable, ignoring forgotten ones.
+// ReachesAll reports whether all known and recalled regions are reachable, ignoring forgotten ones.
 func (c *Core) ReachesAll() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !slices.ContainsFunc(c.regions, func(r *region) bool { return !r.forgotten() && !r.reachable() })
+	unreachable := func(r *region) bool { return !r.forgotten() && !r.reachable() }
+	return len(c.onlyRecalledLocked()) == 0 && !slices.ContainsFunc(c.regions, unreachable)
 }
 
 // noRegionKnownYetLocked reports whether remote regions are expected but this node has not yet learned of any.
 func (c *Core) noRegionKnownYetLocked() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
 
-// Regions returns the number of regions, including this one and excluding forgotten ones. If remote regions are
-// expected but none is known yet, it returns 2, unless an earlier process had forgotten all of them.
+// Regions returns the number of regions, including this one and the recalled ones, and excluding forgotten ones. If remote
+// regions are expected, but none is known yet and nothing was recalled, it returns 2.
 func (c *Core) Regions() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	forgotAll := c.recalled != nil && len(c.recalled) == 0
-	if c.noRegionKnownYetLocked() && !forgotAll {
+	if c.noRegionKnownYetLocked() && c.recalled == nil {
 		return 2
 	}
-	return 1 + len(c.regions) - len(c.forgottenRegionsLocked())
+	return 1 + len(c.regions) + len(c.onlyRecalledLocked()) - len(c.forgottenRegionsLocked())
 }

@@ -86,7 +86,7 @@ func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 func (c *Core) CaughtUp() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.noRegionKnownYetLocked() {
+	if c.noRegionKnownYetLocked() || len(c.onlyRecalledLocked()) > 0 {
 		return false
 	}
 	unsynced := func(p *peer) bool {

@@ -15,20 +15,20 @@ type RegionRecord struct {
 	Announcements []Announcement `json:"announcements,omitempty"`
 }
 
-// Records returns a record for each remote region that is not forgotten. It returns nil if this process has not learned
-// of any remote region.
+// Records returns a record for each remote region that is known or recalled, and not forgotten. It returns nil if this
+// process has not learned of any remote region.
 func (c *Core) Records() []RegionRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.regions) == 0 {
 		return nil
 	}
-	return c.recordsLocked()
+	return append(c.knownRecordsLocked(), c.unseenLocked()...)
 }
 
-// Recall restores the [Core.Records] that an earlier process of this region saved. All records apply while remote
-// regions are expected and none is known. After that, only the records of known regions apply, each until current
-// information about its region arrives.
+// Recall restores the [Core.Records] that an earlier process of this region saved. Each record applies until current
+// information about its region arrives, or the region is forgotten. If no remote regions are expected, only the records
+// of known regions apply.
 func (c *Core) Recall(records []RegionRecord) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,12 +56,7 @@ func (c *Core) RecallForgotten(names []string) {
 func (c *Core) RegionCounts() (remaining, forgotten int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	remaining = 1 + len(c.regions) - len(c.forgottenRegionsLocked())
-	for _, r := range c.recalled {
-		if c.regionLocked(regionHash(r.Region)) == nil {
-			remaining++
-		}
-	}
+	remaining = 1 + len(c.regions) + len(c.unseenLocked()) - len(c.forgottenRegionsLocked())
 	return remaining, len(c.allForgottenLocked())
 }
 
@@ -128,13 +123,16 @@ func (c *Core) Recalled() (names []string) {
 
 // reviveLocked makes a recalled region known, as an unreachable one. It returns nil if no record has that name.
 //
-// A record applies only while no region is known or its own region is, so the other regions whose records apply become
-// known too. They are advertised at once, so that the peers also keep them.
+// Earlier releases drop the records of unknown regions once they know any region. If this is the first, the other recalled
+// regions therefore become known too, and are advertised at once.
 func (c *Core) reviveLocked(name string) *region {
 	if !slices.ContainsFunc(c.recalled, func(record RegionRecord) bool { return record.Region == name }) {
 		return nil
 	}
-	for _, record := range c.onlyRecalledLocked() {
+	if !c.noRegionKnownYetLocked() {
+		return c.ensureRegionLocked(name)
+	}
+	for _, record := range c.recalled {
 		r := c.ensureRegionLocked(record.Region)
 		if r != nil && r.name != name {
 			c.advertiseRegionLocked(r)
@@ -143,9 +141,9 @@ func (c *Core) reviveLocked(name string) *region {
 	return c.ensureRegionLocked(name)
 }
 
-// recordsLocked returns a record for each remote region that is recalled or known, excluding forgotten ones.
-func (c *Core) recordsLocked() []RegionRecord {
-	all := append([]RegionRecord{}, c.onlyRecalledLocked()...)
+// knownRecordsLocked returns a record for each known remote region that is not forgotten. The result is never nil.
+func (c *Core) knownRecordsLocked() []RegionRecord {
+	all := []RegionRecord{}
 	for _, r := range c.regions {
 		if r.forgotten() {
 			continue
@@ -160,13 +158,23 @@ func (c *Core) recordsLocked() []RegionRecord {
 	return all
 }
 
-// onlyRecalledLocked returns the recalled records if remote regions are expected and none is known yet. Otherwise it
-// returns nil.
-func (c *Core) onlyRecalledLocked() []RegionRecord {
-	if c.noRegionKnownYetLocked() {
-		return c.recalled
+// unseenLocked returns the recalled records of the regions that this process has not learned of.
+func (c *Core) unseenLocked() (records []RegionRecord) {
+	for _, record := range c.recalled {
+		if !slices.ContainsFunc(c.regions, func(r *region) bool { return r.name == record.Region }) {
+			records = append(records, record)
+		}
 	}
-	return nil
+	return records
+}
+
+// onlyRecalledLocked is like unseenLocked, but returns nil unless remote regions are expected, so that a region that
+// was restarted to run without the others does not wait for them.
+func (c *Core) onlyRecalledLocked() []RegionRecord {
+	if !c.o.ExpectsRegions {
+		return nil
+	}
+	return c.unseenLocked()
 }
 
 // recalledRecordLocked returns the recalled record of r, or a record with only r's name if there is none.

@@ -140,3 +140,37 @@ func TestAlone(t *testing.T) {
 	s.run(time.Second)
 	expect(t, "after it has met a region", b.Alone(), false)
 }
+
+func TestLostRegionIsRecalledBesideAReachableOne(t *testing.T) {
+	records := []RegionRecord{{"ap", MinWire, true, []Announcement{{"key", "k", "ap", "a", 1}}}, {Region: "us", Wire: MaxWire}}
+	restart := func(options ...func(*CoreOptions)) (*testCluster, *testNode) {
+		s := connected(t, 0, options...)
+		s.start("eu", 1)
+		eu := s.nodes[0]
+		eu.Recall(records)
+		s.start("us", 1)
+		s.run(3 * settleFor)
+		records = eu.Records()
+		expect(t, "number of records", len(records), 2)
+		return s, eu
+	}
+	expectState := func(when string, a *testNode, recalled []string, wire uint64, announcements, regions int, complete bool) {
+		t.Helper()
+		heard, _ := a.Announcements("key")
+		expect(t, "recalled "+when, a.Recalled(), recalled)
+		expect(t, "version, announcements, regions "+when, []any{a.Wire(), len(heard), a.Regions()}, []any{wire, announcements, regions})
+		expect(t, "caught up, reaches all "+when, []bool{a.CaughtUp(), a.ReachesAll()}, []bool{complete, complete})
+	}
+
+	_, eu := restart(expectRegions)
+	expectState("after a restart", eu, []string{"ap"}, MinWire, 1, 3, false)
+	_, eu = restart()
+	expectState("while no region is expected", eu, nil, MaxWire, 0, 2, true)
+
+	s, eu := restart(expectRegions)
+	expect(t, "forgetting", eu.Forget("ap"), nil)
+	s.run(time.Second)
+	expectState("after forgetting", eu, nil, MaxWire, 0, 2, true)
+	expect(t, "records after forgetting", len(eu.Records()), 1)
+	expect(t, "forgotten in the other region", s.in("us")[0].Forgotten(), []string{"ap"})
+}

@@ -79,7 +79,7 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 }
 
 // forgetUnlisted reports whether any node has forgotten a region that no status lists. A restarted node that lacks
-// --join-wan, or has reached some other region, no longer lists a lost region, but still counts it for --durability.
+// --join-wan no longer lists a lost region, but still counts it for --durability.
 func forgetUnlisted(ctx context.Context, up []status.Reading, name string) (forgotten bool) {
 	for _, r := range up {
 		isRemote := r.Status.Node != nil && r.Status.Node.Region != name

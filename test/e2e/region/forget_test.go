@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/ops/status"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -106,4 +107,43 @@ func TestForgetARegionAfterARestart(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestForgetAThirdRegionAfterTwoRestarts(t *testing.T) {
+	t.Parallel()
+	key := strings.TrimSpace(harness.Keygen(t))
+	start := func(region, dir string, joins ...string) *harness.Member {
+		args := []string{"--region", region, "--data-dir", dir, "--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--durability", "regions=3"}
+		return harness.StartMember(t, key, nil, append(args, joins...)...)
+	}
+	awaitReached := func(m *harness.Member, regions int) {
+		t.Helper()
+		harness.Await(t, "the other regions are reached", func() bool {
+			known := m.Debug().Regions
+			return len(known) == regions && !slices.ContainsFunc(known, func(r status.Region) bool { return !r.Reachable })
+		})
+	}
+	euDir, usDir := t.TempDir(), t.TempDir()
+	us := start("us", usDir)
+	eu := start("eu", euDir, "--join-wan", us.Debug().WANAddress)
+	ap := start("ap", t.TempDir(), "--join-wan", us.Debug().WANAddress)
+	awaitReached(eu, 2)
+	awaitReached(us, 2)
+	ap.Halt()
+	for range 2 {
+		eu.Halt()
+		us.Halt()
+		us = start("us", usDir)
+		eu = start("eu", euDir, "--join-wan", us.Debug().WANAddress)
+		awaitReached(eu, 1)
+		awaitReached(us, 1)
+	}
+
+	if code, _, stderr := harness.Cartd(t, "regions", "forget", "ap", "--admin", us.AdminAddr().String()); code != 0 {
+		t.Fatalf("exit code %d: %s", code, stderr)
+	}
+	for _, m := range []*harness.Member{us, eu} {
+		m.AwaitStatus(t, "--durability regions=3 falls back to regions=2")
+	}
+	eu.Add(eu.Create(1))
 }

@@ -1,4 +1,0 @@
-package stored
-
-// SyncDirectory does nothing, because Windows cannot sync a directory.
-func SyncDirectory(string) error { return nil }
