@@ -22,6 +22,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/fileutil"
 )
 
 // The header identifies the file format and its version.
@@ -63,7 +64,7 @@ func Write(path string, changes iter.Seq[Change]) (n int, err error) {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return 0, wrap(err)
 	}
-	return n, wrap(stored.SyncDirectory(filepath.Dir(path)))
+	return n, wrap(fileutil.SyncDir(filepath.Dir(path)))
 }
 
 func wrap(err error) error {

@@ -18,6 +18,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/fileutil"
 )
 
 // Saved describes the contents of a backup.
@@ -97,7 +98,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	} else if err != nil {
 		return saved, err
 	}
-	return saved, stored.SyncDirectory(filepath.Dir(file))
+	return saved, fileutil.SyncDir(filepath.Dir(file))
 }
 
 func existsError(file string) error {

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart/internal/stored"
 	"cartd/cart/store"
+	"cartd/internal/base/fileutil"
 )
 
 // The journal consists of two files that are written in turn. A file has a header followed by one frame per batch,
@@ -78,7 +78,7 @@ func openJournal(dir string, contents [2]fileContent, covered int64) (*journal, 
 		}
 		j.sizes[i] = info.Size()
 	}
-	err := stored.SyncDirectory(dir)
+	err := fileutil.SyncDir(dir)
 	if err == nil {
 		err = j.resume(contents)
 	}

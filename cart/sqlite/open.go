@@ -16,7 +16,7 @@ import (
 	"github.com/pressly/goose/v3"
 	_ "modernc.org/sqlite" // the driver
 
-	"cartd/cart/internal/stored"
+	"cartd/internal/base/fileutil"
 	"cartd/migrations"
 )
 
@@ -49,7 +49,7 @@ func createDirectory(dir string) error {
 		return err
 	}
 	for _, d := range slices.Backward(missing) {
-		if err := errors.Join(inheritDirectoryOwner(d), stored.SyncDirectory(filepath.Dir(d))); err != nil {
+		if err := errors.Join(inheritDirectoryOwner(d), fileutil.SyncDir(filepath.Dir(d))); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"cartd/cart/internal/stored"
+	"cartd/internal/base/fileutil"
 )
 
 // Sidecar is an additional database in a data directory, such as the checkout ledger. It has the same permissions and
@@ -32,7 +32,7 @@ func OpenSidecar(file string) (Sidecar, error) {
 		if err != nil {
 			return Sidecar{}, err
 		}
-		if err := errors.Join(f.Close(), stored.SyncDirectory(dir)); err != nil {
+		if err := errors.Join(f.Close(), fileutil.SyncDir(dir)); err != nil {
 			return Sidecar{}, err
 		}
 	}

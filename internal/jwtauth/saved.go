@@ -72,7 +72,7 @@ func (f *keyFile) write(keys *KeySet, fetchedAt time.Time) error {
 	if err != nil {
 		return err
 	}
-	return fileutil.Replace(f.dir, f.name, content)
+	return fileutil.Replace(f.path(), content, nil)
 }
 
 func (f *keyFile) remove() error {

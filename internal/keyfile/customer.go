@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -43,25 +42,13 @@ func (s Source) CustomerKey() (*rules.CustomerKey, error) {
 // WriteCustomerKey atomically and durably creates or replaces a customer key file. Only its owner can read it. If the
 // process runs as root, the file gets the owner of its directory.
 func WriteCustomerKey(name string, key *rules.CustomerKey) error {
-	dir := filepath.Dir(name)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(dir, ".cartd-keys-*")
-	if err != nil {
-		return err
-	}
-	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 {
-		_ = fileutil.ChownLike(f, info) // best effort: even root may not be allowed to chown
-	}
-	_, err = fmt.Fprintln(f, base64.StdEncoding.EncodeToString(key[:]))
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return fileutil.SyncDir(dir)
+	line := base64.StdEncoding.EncodeToString(key[:]) + "\n"
+	return fileutil.Replace(name, []byte(line), func(f *os.File) error {
+		if info, err := os.Stat(filepath.Dir(name)); err == nil && os.Geteuid() == 0 {
+			_ = fileutil.ChownLike(f, info) // best effort: even root may not be allowed to chown
+		}
+		return nil
+	})
 }
 
 // CustomerFingerprint returns a short hash that identifies a key without revealing it.

@@ -123,24 +123,8 @@ func (f *File) Remove(fingerprint gossip.Fingerprint) error {
 }
 
 // Write atomically and durably replaces the file, and preserves its owner and permissions.
-func (f *File) Write() (err error) {
-	dir := filepath.Dir(f.Path)
-	fresh, err := os.CreateTemp(dir, ".cartd-keys-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(fresh.Name()))
-		}
-	}()
-	_, err = fresh.WriteString(strings.Join(f.lines, ""))
-	err = errors.Join(err, fileutil.ChownLike(fresh, f.Info), fresh.Chmod(f.Info.Mode().Perm()), fresh.Sync(), fresh.Close())
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(fresh.Name(), f.Path); err != nil {
-		return err
-	}
-	return fileutil.SyncDir(dir)
+func (f *File) Write() error {
+	return fileutil.Replace(f.Path, []byte(strings.Join(f.lines, "")), func(fresh *os.File) error {
+		return errors.Join(fileutil.ChownLike(fresh, f.Info), fresh.Chmod(f.Info.Mode().Perm()))
+	})
 }

@@ -32,5 +32,5 @@ func writeNote(dir, name string, content any) error {
 	if err != nil {
 		return err
 	}
-	return fileutil.Replace(dir, name, append(text, '\n'))
+	return fileutil.Replace(filepath.Join(dir, name), append(text, '\n'), nil)
 }

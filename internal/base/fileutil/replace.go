@@ -6,19 +6,25 @@ import (
 	"path/filepath"
 )
 
-// Replace atomically replaces the file name in dir with one that only its owner can read. It creates dir if necessary.
-// A crash leaves either the old file or the new one.
-func Replace(dir, name string, content []byte) error {
+// Replace atomically and durably replaces the file at path with one that only its owner can read. It creates the
+// directory if necessary. A crash leaves either the old file or the new one.
+//
+// If prepare is not nil, it may change the owner and permissions of the new file before that gets its name.
+func Replace(path string, content []byte, prepare func(*os.File) error) error {
+	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, "."+name+".*")
+	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*")
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(content)
+	if err == nil && prepare != nil {
+		err = prepare(f)
+	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
+		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
