@@ -88,7 +88,7 @@ Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in C
 	for _, cmd := range root.Commands() {
 		cmd.Flags().VisitAll(acceptUnits)
 	}
-	root.SetArgs(withCommand(root, args))
+	root.SetArgs(append([]string{}, withCommand(root, args)...)) // for nil, cobra would read os.Args
 
 	err := root.ExecuteContext(ctx)
 	if err == nil {

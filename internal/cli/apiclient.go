@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -74,12 +75,20 @@ func (c *apiClient) call(ctx context.Context, method, path string, want int) ([]
 	return response.body, err
 }
 
+// urlHint returns advice to append to an error, if no connection could be made.
+func urlHint(err error) string {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return "; set --url to the address of a node or the load balancer"
+	}
+	return ""
+}
+
 // exchange is like call, but returns the whole response.
 func (c *apiClient) exchange(ctx context.Context, method, path string, want int) (apiResponse, error) {
 	for attempt := 1; ; attempt++ {
 		response, err := c.send(ctx, method, path)
 		if err != nil {
-			return apiResponse{}, fmt.Errorf("%s: %w", c.url, err)
+			return apiResponse{}, fmt.Errorf("%s: %w%s", c.url, err, urlHint(err))
 		}
 		if response.status == want {
 			return response, nil

@@ -51,3 +51,12 @@ func TestInMajorUnits(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreachableAPINamesTheFlag(t *testing.T) {
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	code, _, output := cartd(t, "holds", "list", "--url", gone.URL)
+	if code != 1 || !strings.Contains(output, "; set --url to") {
+		t.Errorf("got exit code %d and %q, want 1 and a hint at --url", code, output)
+	}
+}

@@ -47,7 +47,7 @@ func runWithStreams(ctx context.Context, args, environ []string, stdin io.Reader
 	)
 	listCommandsByGroup(root)
 	program.AddCommands(root, root.Args)
-	root.SetArgs(args)
+	root.SetArgs(append([]string{}, args...)) // for nil, cobra would read os.Args
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -283,6 +283,7 @@ func linkStatus(l replication.LinkStatus, c gossip.ConnectionStatus) status.Link
 	link := status.Link{
 		Peer:          l.Peer,
 		StartID:       status.StartID(l.Start),
+		Zone:          l.Zone,
 		Up:            l.Up,
 		Draining:      l.Draining,
 		Since:         c.Since,

@@ -43,6 +43,9 @@ CARTD_PRODUCTS=%s
 #CARTD_PRODUCTS_CURRENCY=EUR
 #CARTD_CATALOG_URL=https://shop.example/cartd/catalog
 
+# Applies the stock and the sales limits of the products file.
+#CARTD_PRODUCTS_STOCK=true
+
 # Secrets. The node reloads these files when they change, except the customer key, which must never change.
 CARTD_API_KEYS_FILE=%s
 CARTD_WEBHOOK_SECRET_FILE=%s
@@ -69,6 +72,9 @@ CARTD_CUSTOMER_KEY_FILE=%s
 CARTD_REGION=%s
 CARTD_CLUSTER_KEY_FILE=%s
 CARTD_JOIN=%s
+
+# Keeps every write in two zones. Also set each node's CARTD_ZONE.
+#CARTD_DURABILITY=zones=2
 
 # Several regions.
 #CARTD_WAN_LISTEN=:7948

@@ -143,6 +143,7 @@ func (r *Region) Linked() (n int) {
 type Link struct {
 	Peer      string    `json:"peer"` // the peer's name
 	StartID   string    `json:"start_id"`
+	Zone      string    `json:"zone,omitempty"`
 	Up        bool      `json:"up"`
 	Draining  bool      `json:"draining,omitempty"` // the peer is stopping, so it does not count as a holder
 	Since     time.Time `json:"since,omitzero"`     // when the link came up

@@ -32,7 +32,7 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	for _, g := range groups {
 		l = max(l, g.Level)
 	}
-	quorum := up[0].Status.quorumDescription()
+	quorum := quorumDescription(up)
 	switch l {
 	case OK:
 		fmt.Fprintf(w, "ok: every acknowledged write is held by %s\n", quorum)

@@ -62,6 +62,7 @@ func Judge(doc *Document) []Finding {
 	var all findings
 	all.serving(doc)
 	all.databases(doc)
+	all.lostZones(doc)
 	if doc.Store != nil && doc.Carts != nil {
 		all.holders(doc)
 		all.store(doc)
@@ -106,6 +107,11 @@ func (doc *Document) hasMember(match func(Member) bool) bool {
 	return slices.ContainsFunc(doc.Members, match)
 }
 
+// leadsToMember reports whether l's peer still counts as a live member.
+func (doc *Document) leadsToMember(l Link) bool {
+	return doc.hasMember(func(m Member) bool { return m.StartID == l.StartID })
+}
+
 // replaced reports whether l is down and a new process has taken over its peer's address.
 func (doc *Document) replaced(l Link) bool {
 	return !l.Up && doc.hasMember(func(m Member) bool { return m.StartID != l.StartID && ShortName(m.Name) == ShortName(l.Peer) })
@@ -123,17 +129,22 @@ func (doc *Document) storeWritable() bool {
 	return doc.Store.Reachable && doc.Store.StalledSince.IsZero()
 }
 
-// quorumDescription describes what holds an acknowledged write, such as "2 nodes or the database".
-func (doc *Document) quorumDescription() string {
+// quorumDescription describes what holds a write that any of the nodes has acknowledged, such as "2 nodes or the database".
+func quorumDescription(up []Reading) string {
+	doc := up[0].Status
+	nodes := fmt.Sprintf("%d nodes", 1+doc.Needed)
+	if allRequireZones(up) {
+		nodes += " in 2 zones"
+	}
 	switch {
 	case doc.Node == nil && doc.shared():
 		return "the database"
 	case doc.Node == nil:
 		return "this node's disk"
 	case doc.shared():
-		return fmt.Sprintf("%d nodes or the database", 1+doc.Needed)
+		return nodes + " or the database"
 	}
-	return fmt.Sprintf("%d nodes", 1+doc.Needed)
+	return nodes
 }
 
 // age formats the time from since until the status was taken.
@@ -238,7 +249,7 @@ func (all *findings) links(doc *Document) {
 		hasAllThatCanBeSent := l.Covered && doc.shared() && !doc.storeWritable() // during a database outage
 		switch lag := seconds(l.Lag); {
 		case doc.replaced(l):
-		case !l.Up && doc.hasMember(func(m Member) bool { return m.StartID == l.StartID }):
+		case !l.Up && doc.leadsToMember(l):
 			all.add(AtRisk, "link", "connection to %s is down: %s", ShortName(l.Peer), l.LastError)
 		case !l.Up && l.Draining: // it was stopped
 		case !l.Up:

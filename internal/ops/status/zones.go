@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,38 @@ import (
 type Zones struct {
 	Required bool `json:"required"` // --durability includes zones=2
 	Replicas int  `json:"replicas"`
+}
+
+// allRequireZones reports whether every node waits for a second zone by default.
+func allRequireZones(up []Reading) bool {
+	return !slices.ContainsFunc(up, func(r Reading) bool { return r.Status.Zones == nil || !r.Status.Zones.Required })
+}
+
+// lostZones reports each other zone of several nodes that are all unreachable. The findings about their links have the
+// same level, but would fill the screen without naming the cause.
+func (all *findings) lostZones(doc *Document) {
+	if doc.Node == nil {
+		return
+	}
+	byZone := make(map[string][]Link)
+	for _, l := range doc.Links {
+		inOtherZone := l.Zone != "" && l.Zone != doc.Node.Zone
+		if inOtherZone && !l.Draining && !doc.replaced(l) {
+			byZone[l.Zone] = append(byZone[l.Zone], l)
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(byZone)) {
+		links := byZone[zone]
+		reachable := slices.ContainsFunc(links, func(l Link) bool { return l.Up })
+		if reachable || len(links) < 2 {
+			continue
+		}
+		level := OK
+		if slices.ContainsFunc(links, doc.leadsToMember) {
+			level = AtRisk
+		}
+		all.add(level, "zone", "zone %q is unreachable (%d nodes)", zone, len(links))
+	}
 }
 
 // zones reports settings that weaken or unbalance a region. These findings are OK, so that they do not block the rolling
