@@ -258,6 +258,39 @@ func TestWatermarksReleaseFragments(t *testing.T) {
 	})
 }
 
+// A write that arrives while another owner saves the cart must not make the saved writes count as unsaved.
+func TestPartialWatermarkUpdatesTheAgeOfFragments(t *testing.T) {
+	const step = 100 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		peers := newFakeReplicator()
+		peers.rank = 2 // this node's own save is not due during the test
+		s := start(t, sharedOptions(newFakeStore(), peers))
+		x := newPeerCart(t, time.Now(), 6)
+		for _, i := range []int{0, 1, 2, 5, 6} { // two fragments
+			deliver(t, s, x.id, payload(x.deltas[i]))
+			testutil.Sleep(step)
+		}
+		for _, c := range []struct {
+			name string
+			mark watermark
+			want time.Duration
+		}{
+			{"for later changes alone", watermark{base: x.states[4].VV, stored: extentOf(x.states[5])}, 5 * step},
+			{"for part of the first fragment", watermark{stored: extentOf(x.states[1])}, 3 * step},
+			{"that is out of date", watermark{stored: extentOf(x.states[0])}, 3 * step},
+			{"for the first fragment", watermark{stored: extentOf(x.states[2])}, 2 * step},
+			{"for part of the second fragment", watermark{stored: extentOf(x.states[5])}, step},
+			{"for everything", watermark{stored: extentOf(x.states[6])}, 0},
+		} {
+			s.Mark(9, x.id, c.mark.encode())
+			if got := s.Stats().OldestUnsaved; got != c.want {
+				t.Errorf("after a watermark %s, the oldest unsaved change is %v old, want %v", c.name, got, c.want)
+			}
+			checkQueues(t, s)
+		}
+	})
+}
+
 // Fragments that add up to a whole cart serve clients and peers, even if the database lacks the cart or is unreachable.
 func TestFragmentsFormAWholeCart(t *testing.T) {
 	for _, cause := range []error{rules.ErrNotFound, errors.New("unreachable")} {

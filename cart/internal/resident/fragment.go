@@ -1,8 +1,8 @@
 package resident
 
 import (
-	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 
 	"cartd/cart/rules"
@@ -26,63 +26,6 @@ type fragments struct {
 	takenAt   int64         // when the committer last took deltas, in elapsed nanoseconds
 }
 
-// fragment is a run of encoded deltas that can be merged into one. Merging is deferred, because most fragments are
-// saved by another node and dropped before more than their span is needed.
-type fragment struct {
-	span
-	encoded []byte // the deltas, each prefixed with its 4-byte length
-	sender  uint64 // the start id of the peer that sent it, or 0
-	safe    bool   // a write quorum holds it
-	taken   bool   // it is in the current commit
-	saved   bool   // the store has it; it is kept while a load that may have read the store earlier is in progress
-	savedIn period // when it was saved, if it comes from the retained changes; otherwise 0
-}
-
-const (
-	sizeFragments = 160 // including the shard's map entry
-	sizeFragment  = 96
-	// maxMerged is the size at which a fragment stops growing, because decoding it takes one merge for each delta in
-	// it.
-	maxMerged = 16 << 10 // bytes
-)
-
-// size estimates the memory of a fragment that counts against the budget. A retained fragment has its own limit, and must
-// not make the node reject the load that borrows it, or changes from peers meanwhile.
-func (g *fragment) size() int64 {
-	if g.savedIn != 0 {
-		return 0
-	}
-	return int64(sizeFragment + sizeDot*(len(g.base)+len(g.end.vv)) + cap(g.encoded))
-}
-
-// append adds the encoding of a delta whose span is o.
-func (g *fragment) append(encoded []byte, o span) {
-	if g.encoded == nil {
-		g.span = o
-		g.encoded = make([]byte, 0, 4+len(encoded))
-	} else {
-		g.span = g.merge(o)
-	}
-	g.encoded = binary.BigEndian.AppendUint32(g.encoded, uint32(len(encoded)))
-	g.encoded = append(g.encoded, encoded...)
-}
-
-// delta decodes the fragment and merges it into one delta.
-func (g *fragment) delta() (merged *crdt.Delta) {
-	for b := g.encoded; len(b) > 0; {
-		n := 4 + binary.BigEndian.Uint32(b)
-		d, err := crdt.DecodeDelta(b[4:n])
-		if err != nil {
-			panic(err) // it was decoded successfully on arrival
-		}
-		if merged != nil {
-			d = crdt.Merge(merged, d)
-		}
-		merged, b = d, b[n:]
-	}
-	return merged
-}
-
 // coversLocked reports whether one of the fragments already contains all of d.
 func (f *fragments) coversLocked(d *crdt.Delta) bool {
 	return slices.ContainsFunc(f.deltas, func(g fragment) bool { return g.end.erased || d.Within(g.base, g.end.vv) })
@@ -103,7 +46,7 @@ func (f *fragments) addLocked(encoded []byte, events span, safe bool, sender uin
 	} else {
 		t.memory.used.Add(-f.deltas[i].size())
 	}
-	f.deltas[i].append(encoded, events)
+	f.deltas[i].append(encoded, events, t.Clock.Elapsed())
 	t.memory.used.Add(f.deltas[i].size())
 }
 
@@ -200,8 +143,27 @@ func (f *fragments) applyWatermarkLocked(m watermark) {
 			g.saved = g.saved || m.stored.erased || g.emptyDelta().Within(m.base, m.stored.vv)
 		}
 		f.releaseSavedLocked()
+		f.advanceSinceLocked(m)
 	}
 	f.scheduleLocked()
+}
+
+// advanceSinceLocked dates the cart in the flusher's backlog by its oldest delta that is still unsaved after m. In a busy
+// region, some deltas always arrive during another owner's commit, and the age would otherwise include the saved ones.
+func (f *fragments) advanceSinceLocked(m watermark) {
+	if !f.unsaved {
+		return
+	}
+	since := int64(math.MaxInt64)
+	for i := range f.deltas {
+		if g := &f.deltas[i]; f.needsSaving(*g) {
+			since = min(since, g.unsavedSince(m))
+		}
+	}
+	if since > f.since {
+		f.shard.table.backlog.Move(f.since, since)
+		f.since = since
+	}
 }
 
 // finishLoadLocked ends the load of a cart, and releases the saved fragments that were kept for it.

@@ -154,7 +154,7 @@ func (sh *shard) shedLocked() {
 func (sh *shard) retainResidentLocked(r *Cart) {
 	if d := r.recentStateLocked(); d != nil {
 		f := fragment{savedIn: r.savedIn}
-		f.append(crdt.AppendDelta(nil, d), spanOf(d))
+		f.append(crdt.AppendDelta(nil, d), spanOf(d), sh.table.Clock.Elapsed())
 		sh.retainLocked(r.id, &f)
 	}
 }
