@@ -39,7 +39,7 @@ func figures(t *testing.T) []figure {
 		{"risk` (exit code {3}", here, "exitAtRisk"},
 		{"`failing` (exit code {4}", here, "exitFailing"},
 		{"owns, out of {4096}", "internal/base/slots", "Count"},
-		{"write; up to {5 s}", "cart/internal/flush", "MaxPause"},
+		{"oldest. About {5 s}", "cart/internal/flush", "MaxPause"},
 		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
 		{"for at most {10 s}", "internal/node", "joinTimeout"},
 		{"have been gone for {30 s}", "internal/base/samedb", "RefusalLasts"},
