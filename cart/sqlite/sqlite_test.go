@@ -108,10 +108,13 @@ func wantDamaged(tb testing.TB, s *Store, b *basket) {
 	}
 }
 
+// waitForLocks makes a test's own connection wait for an open store, which writes in the background.
+const waitForLocks = "?_pragma=busy_timeout(30000)"
+
 // execute runs a statement on a separate connection, and fails the test if it affects no row.
 func execute(tb testing.TB, dir, statement string, args ...any) {
 	tb.Helper()
-	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName))
+	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName)+waitForLocks)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -468,7 +471,7 @@ func TestLockOfAnotherProcess(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, dir)
-	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName))
+	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName)+waitForLocks)
 	if err != nil {
 		t.Fatal(err)
 	}
