@@ -40,8 +40,9 @@ func (n *node) memory(id rules.ID) (mem memory) {
 		deltas := f.Elem().FieldByName("deltas")
 		for i := range deltas.Len() {
 			for b := deltas.Index(i).FieldByName("encoded").Bytes(); len(b) > 0; {
-				n := 4 + binary.BigEndian.Uint32(b)
-				d, err := crdt.DecodeDelta(b[4:n])
+				const header = 12 // package resident's deltaHeader
+				n := header + binary.BigEndian.Uint32(b)
+				d, err := crdt.DecodeDelta(b[header:n])
 				if err != nil {
 					panic(err)
 				}
