@@ -21,6 +21,9 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/internal/purge", "LargePurgeDelay", "10 * time.Second"},
 	{"cart/internal/purge", "scrubEvery", "time.Minute"},
 	{"cart/internal/repair", "ScanEvery", "10 * time.Second"},
+	{"cart/internal/repair", "TrimLogEvery", "5 * time.Second"},
+	{"cart/internal/repair", "LocalLogAge", "time.Minute"},
+	{"cart/store", "ErasureLogAge", "2 * time.Minute"},
 }
 
 // Soak returns a cartd in which lifetimes of hours and months last seconds and minutes. With leak, it also leaks a goroutine
