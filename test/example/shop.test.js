@@ -283,7 +283,7 @@ scenario('a second tab follows the first, and paying in both charges once', asyn
 
   // The other tab opened its checkout before the sale, after it, or while it happened.
   await see(other, /Thank you!|Your cart is empty|You were not charged for this one/);
-  if (await other.getByText('This order was not placed').isVisible()) {
+  if (await other.getByRole('heading', { name: 'This order was not placed' }).isVisible()) {
     await follow(other, 'a different order');
     await see(other, 'Thank you!');
     assert.equal(other.url(), winner.url());
