@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartd/internal/cartload/driver"
-	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
 
@@ -133,14 +132,10 @@ func measureWAL(b *testing.B, res *results) {
 		s := setup.start(b)
 		defer s.kill(b)
 		l := &load{tb: b, targets: targetsOf(s.nodes...)}
-		written := func() float64 {
-			awaitSaved(s.nodes)
-			return queryNumber(b, s.stores[0].(*pgtest.Server), "SELECT pg_current_wal_insert_lsn() - '0/0'")
-		}
 		l.prepare(pacedCarts)
-		before := written()
+		before := s.savedWAL(b)
 		adds := l.openLoop(addToCart, pacedRate, pacedDuration).completed
-		return (written() - before) / float64(adds)
+		return (s.savedWAL(b) - before) / float64(adds)
 	}
 	a := measurement{name: "WAL per add at a shopper's pace, three nodes vs. plain PostgreSQL", unit: "×", limit: 3.8}
 	ofLog := measurement{name: "the same vs. three nodes without a change log", unit: "×"}

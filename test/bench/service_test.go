@@ -49,6 +49,7 @@ func BenchmarkService(b *testing.B) {
 	b.Run("zones", func(b *testing.B) { measureZones(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
+	b.Run("saves", func(b *testing.B) { measureSaves(b, &res) })
 	res.print()
 }
 
