@@ -19,6 +19,7 @@ type checker struct {
 	subjects    []*trackedCart // in creation order
 	byID        map[rules.ID]*trackedCart
 	lostCommits []lostCommit // commits that a database has lost and that must be saved again
+	staleLoads  []staleLoad
 }
 
 // lostCommit records the events of a cart that a database had before a rollback, failover or wipe.

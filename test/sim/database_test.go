@@ -213,6 +213,7 @@ func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 		if len(s.rows[id]) > 0 && read.at != s.last(id).at {
 			w.count["stale"]++
 			w.trace("%s load %s: stale", s.node.name(), w.label(id))
+			w.check.noteStaleLoad(s.node, id, s.last(id))
 		}
 	}
 	if err := s.oneWay(began); err != nil {

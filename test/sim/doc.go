@@ -96,8 +96,11 @@
 // Faults stay within the guarantees. No more processes crash than are tolerated, until their changes are held elsewhere
 // again or their replacements are active and report having caught up. A region is lost only if enough nodes elsewhere,
 // or a surviving database, hold every event that clients have seen. A failover loses no commit from before the last
-// crash in its region, or from before a node logged that it dropped its retained writes. A crash may cost a confirmed
-// write one of its regions, since a receipt comes from a single process.
+// crash in its region, from before another region's database was wiped, or from before a node logged that it dropped its
+// retained writes. A crash may cost a confirmed write one of its regions, since a receipt comes from a single process.
+//
+// Stale reads are the exception: they break the contract of a store. They must never cost a write, but a cart that became
+// resident through one may stay behind until its node next compares its carts with the database.
 //
 // # Customers
 //

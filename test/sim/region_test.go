@@ -239,6 +239,9 @@ func (w *world) loseRegion() {
 	for _, n := range dead {
 		n.crash()
 	}
+	if wiped { // nodes do not retain what they pull, because they expect to pull it again after a failover
+		w.eachOtherRegion(r, func(other *region) { other.database.catchUp() })
+	}
 	w.sleep(lateCommitWindow, nil)
 	if wiped {
 		w.count["databases wiped"]++

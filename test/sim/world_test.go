@@ -442,8 +442,16 @@ func (w *world) converge() {
 	// does every node in log mode.
 	gone := w.count["leaves"]+w.count["machines lost"] > 0 && !w.logMode()
 	began := w.now
-	if !w.until(w.convergeTimeout(), func() bool { reason = w.check.differences(!gone); return reason == "" }) {
-		w.fail("convergence", "%v after placement settled: %s", w.convergeTimeout(), reason)
+	equal := func() bool {
+		reason = w.check.differences(!gone)
+		return reason == ""
+	}
+	converged := w.until(w.convergeTimeout(), equal)
+	if !converged && w.check.staleLoadRemains() {
+		converged = w.until(rescanTimeout, equal)
+	}
+	if !converged {
+		w.fail("convergence", "%v after placement settled: %s", w.now-began, reason)
 		return
 	}
 	if !w.until(rescanTimeout+convergeTimeout, func() bool { reason = w.check.differences(true); return reason == "" }) {
