@@ -84,6 +84,7 @@
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
 //   - zones: a write acknowledged with zones=2, and its causal predecessors, are held outside its author's zone.
 //   - recovery: a wiped region that can reach the others recovers their stored carts before any of its nodes is active.
+//     With a full index, a node waits only for the slots of which it is the first owner.
 //   - unsaved: a process that becomes active during a database outage holds the unsaved changes of its active peers.
 //   - stranded: a local store gets no change without its base, which a handover would leave behind.
 //   - left-over: a non-owner eventually releases all its data of a cart.

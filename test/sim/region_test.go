@@ -327,11 +327,19 @@ func (c *checker) recovered(n *node) {
 				e, _ := p.holds(d.subject)
 				has.join(e)
 			}
-			if !has.covers(d.extent) {
+			if !has.covers(d.extent) && !n.leavesToLeader(d.subject) {
 				w.fail("recovery", "%s is active, but its wiped region is missing events of %s that were stored in %s",
 					n.name(), d.subject.label, d.database.name)
 			}
 		}
 	}
 	r.toRecover = nil
+}
+
+// leavesToLeader reports whether n may become active before a cart is recovered. With a full index, only a slot's first
+// owner compares it with other regions. While the region knows that it is being filled, it fetches missing carts from them.
+func (n *node) leavesToLeader(s *trackedCart) bool {
+	leads := n.core.Rank(s.id) == 0
+	filling := len(n.core.Filling()) > 0
+	return !n.core.UsesLog() && !leads && filling
 }
