@@ -223,6 +223,30 @@ func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 	})
 }
 
+// A peer's state that arrives before the first scan must not hide what only the database has. If the index matched that peer's,
+// repair would not compare the cart.
+func TestSharedStoreHasMoreThanAPeerSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
+		x := newPeerCart(t, time.Now(), 3)
+		db.put(x.id, x.states[3])
+		o := sharedOptions(db.fakeStore, newFakeReplicator())
+		o.Store = db
+		s := start(t, o)
+		deliver(t, s, x.id, whole(x.states[1]))
+		close(db.gate)
+		synctest.Wait()
+
+		if !s.Indexed() {
+			t.Fatal("the first scan has not finished")
+		}
+		if inspect(s, x.id).Version == store.VersionHash(x.id, x.states[1]) {
+			t.Error("the index has the peer's version, although the store has more")
+		}
+		checkIndex(t, s)
+	})
+}
+
 // After a database rollback, a node saves again everything that it still has: the states of awake and idle carts, and
 // the tombstones of erased carts, resident or not. For other carts, the index follows the database.
 func TestDatabaseRollback(t *testing.T) {

@@ -105,11 +105,15 @@ func (sh *shard) correctIndexLocked(scan scanResult, outdated []store.StoredVers
 		version, found := scan.stored[id]
 		suspected, again := before[id]
 		differedBefore := again && suspected == indexed.Version
+		erased := indexed.Version == source.ErasedVersion(id)
+		omitsStored := found && scan.first.has(id) && !erased // a peer's deltas arrived before the slot's first scan
 		switch {
 		case found && !sh.table.Mode.SharesStore():
 			sh.setVersionLocked(id, version) // a peer's delta arrived before the scan; the next load computes the combined version
+		case omitsStored:
+			sh.shiftVersionLocked(id, version) // as if they had arrived after it
 		case sh.fragments[id] != nil || sh.loads[id] != nil: // a commit or load may be in progress
-		case indexed.Version == source.ErasedVersion(id):
+		case erased:
 			sh.eraseAgainLocked(id)
 		case !differedBefore:
 			sh.suspects[id] = indexed.Version // it may have been committed during the scan, so wait for the next one
