@@ -100,8 +100,8 @@
 // crash in its region, from before another region's database was wiped, or from before a node logged that it dropped its
 // retained writes. A crash may cost a confirmed write one of its regions, since a receipt comes from a single process.
 //
-// Stale reads are the exception: they break the contract of a store. They must never cost a write, but a cart that became
-// resident through one may stay behind until its node next compares its carts with the database.
+// Stale reads are the exception: they break the contract of a store. They must never cost a write, but a cart that was
+// read that way may stay behind until its node next compares its carts with the database.
 //
 // # Customers
 //

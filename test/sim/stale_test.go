@@ -7,18 +7,17 @@ import (
 	"cartd/crdt"
 )
 
-// staleLoad is a load of a cart that was not resident, which returned less than the database had. The node may already have
-// read the log entries of the missing commits, and then only its periodic comparison with the database finds them.
+// staleLoad is a load that returned less than the database had. If the node has passed the log entries of the missing commits,
+// only its periodic comparison with the database finds them.
 type staleLoad struct {
 	node   *node
 	id     rules.ID
 	stored crdt.VV // what the load should have returned
 }
 
-// noteStaleLoad records that a load by n has returned a row before latest. A refresh of a resident cart is not recorded,
-// because the node repeats it.
+// noteStaleLoad records that a load by n has returned a row before latest.
 func (c *checker) noteStaleLoad(n *node, id rules.ID, latest row) {
-	if latest.state != nil && !n.memory(id).resident {
+	if latest.state != nil {
 		c.staleLoads = append(c.staleLoads, staleLoad{node: n, id: id, stored: latest.state.VV})
 	}
 }
