@@ -50,12 +50,15 @@ func (c *Checkout) Row() Row {
 		o.Lines[i].Metadata = nil
 	}
 	gx, px := c.extensions()
-	return Row{
+	row := Row{
 		Head:            c.Head,
 		Goods:           appendExtension(encode(&goods{o, c.claim, c.turns}), gx),
-		Personal:        appendExtension(encode(&p), px),
 		EarlierAttempts: c.earlierAttempts,
 	}
+	if !c.erased {
+		row.Personal = appendExtension(encode(&p), px)
+	}
+	return row
 }
 
 // Checkout decodes the row. It returns an error if the row is damaged or in a newer format.

@@ -180,6 +180,7 @@ func FuzzRow(f *testing.F) {
 	row, extended := example().Row(), extendedExample().Row()
 	f.Add(row.Goods, row.Personal)
 	f.Add(extended.Goods, extended.Personal)
+	f.Add(extended.Goods, []byte(nil)) // erased
 	f.Add(row.Goods, []byte{rowFormat, 0x94, 0xc0, 0xc0, 0xdd, 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, goods, personal []byte) {
 		c, err := Row{Goods: goods, Personal: personal}.Checkout()
