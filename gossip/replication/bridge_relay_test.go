@@ -879,8 +879,10 @@ func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 	frame, _ := c.Next(2, nil)
 	r := newReader(frame)
 	r.header(&header{wire: MaxWire})
-	if r.Err() != nil || len(r.Rest()) > 0 {
-		t.Errorf("got a frame of %d bytes with %d bytes of items and error %v, want only a header", len(frame), len(r.Rest()), r.Err())
+	var first item
+	r.item(&first)
+	if r.Err() != nil || first.kind != kindAdvert || len(r.Rest()) > 0 {
+		t.Errorf("got an item of kind %d, %d more bytes and error %v, want only an advert", first.kind, len(r.Rest()), r.Err())
 	}
 	b := appendHeader(nil, &header{seq: 1})
 	it := item{kind: kindDelta, id: cartID(1), body: []byte("delta")}

@@ -47,7 +47,7 @@ func (l *fakeLog) Answer(_ context.Context, request []byte) ([]byte, error) {
 }
 
 // logRegions returns linked regions of three nodes whose coordinators have not pulled yet.
-func logRegions(t *testing.T, change func(*CoreOptions)) *testCluster {
+func logRegions(t tester, change func(*CoreOptions)) *testCluster {
 	s := newTestCluster(t, 0, change)
 	for i, region := range []string{"eu", "eu", "eu", "us", "us", "us"} {
 		s.add(memberIn(region, uint64(i+1)))

@@ -220,6 +220,9 @@ func (c *Core) Up(m Member, wire uint64) error {
 		c.startPushingLocked(p)
 	}
 	c.advertiseAt = now
+	if p.remoteBridge {
+		c.advertiseLocked(now) // before any request: the other region drops it until the advert has given it a route back
+	}
 	c.o.Wake(p.start)
 	c.mu.Unlock()
 	finished.notify()
