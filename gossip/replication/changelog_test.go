@@ -14,6 +14,7 @@ type fakeLog struct {
 	*eventCarts
 	overdue  bool
 	repaired int
+	requests int  // calls to Answer
 	failing  bool // Answer fails
 }
 
@@ -40,6 +41,7 @@ func (l *fakeLog) Overdue() bool { return l.overdue }
 func (l *fakeLog) Repaired()     { l.repaired++ }
 
 func (l *fakeLog) Answer(_ context.Context, request []byte) ([]byte, error) {
+	l.requests++
 	if l.failing {
 		return nil, errBroken
 	}

@@ -168,6 +168,7 @@ func (c *Core) Tick() (stale []uint64) {
 	c.reviewClaimLocked(now)
 	c.expireReceiptsLocked(now)
 	c.expireQueriesLocked(now)
+	c.sendProbesLocked(now)
 	c.startRepairsLocked(now)
 	finished := c.expiredFetchesLocked(now)
 	c.mu.Unlock()

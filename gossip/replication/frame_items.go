@@ -35,7 +35,7 @@ const (
 
 	// Messages that need the change log, from wire version 4 on.
 	kindUnsavedRoot // like kindRoot, for a session that covers only unsaved changes; see repair_unsaved.go
-	kindQuery       // only in envelopes; n: request number; body: the request; see region_query.go
+	kindQuery       // only in envelopes; n: request number, with probeFlag in a probe; body: the request; see region_query.go
 	kindAnswer      // response to a query; n: request number; body: the response, if m is 1
 
 	// Messages from wire version 6 on.

@@ -10,13 +10,23 @@ import (
 // store.
 const queryTimeout = 8 * time.Second
 
+// The remote region may drop a query or its answer without this one noticing. So a waiting query is followed by probes,
+// which the recipient answers with a failure of that query. It answers in order, so the failure arrives first only if the
+// real answer was lost. Sending the query again instead would add load to a store that is merely slow.
+const (
+	probeEvery = 500 * time.Millisecond
+	probeFlag  = 1 << 63 // set in the request number of a probe
+	wireProbes = 6       // the first wire version that has probes
+)
+
 // query is a request to a remote region that is waiting for its answer.
 type query struct {
 	number     uint64
 	to         *peer
 	generation uint64 // of to
 	sent       time.Time
-	lost       bool // the request or the answer may have been dropped
+	probeAt    time.Time // when the next probe is due
+	lost       bool      // the request or the answer may have been dropped
 	answer     func(response []byte, ok bool)
 }
 
@@ -36,14 +46,28 @@ func (c *Core) QueryRegion(region string, request []byte, answer func(response [
 	}
 	c.requests++
 	p := r.remotes[r.failedQueries%len(r.remotes)]
-	c.queries = append(c.queries, &query{number: c.requests, to: p, generation: p.generation, sent: c.o.Now(), answer: answer})
+	now := c.o.Now()
+	q := &query{number: c.requests, to: p, generation: p.generation, sent: now, probeAt: now.Add(probeEvery), answer: answer}
+	c.queries = append(c.queries, q)
 	c.sendItemLocked(p, item{kind: kindQuery, n: c.requests, body: request})
 }
 
-// serveQuery answers a query from the remote process p. It runs in a job.
+// sendProbesLocked sends a probe for each waiting query that is due for one.
+func (c *Core) sendProbesLocked(now time.Time) {
+	for _, q := range c.queries {
+		supported := q.to.region.wire >= wireProbes
+		if supported && !now.Before(q.probeAt) {
+			q.probeAt = now.Add(probeEvery)
+			c.sendItemLocked(q.to, item{kind: kindQuery, n: q.number | probeFlag})
+		}
+	}
+}
+
+// serveQuery answers a query or a probe from the remote process p. It runs in a job.
 func (c *Core) serveQuery(ctx context.Context, p *peer, it *item) {
-	reply := item{kind: kindAnswer, n: it.n}
-	if c.o.Log != nil {
+	reply := item{kind: kindAnswer, n: it.n &^ probeFlag}
+	isProbe := it.n&probeFlag != 0
+	if c.o.Log != nil && !isProbe {
 		if response, err := c.o.Log.Answer(ctx, it.body); err == nil {
 			reply.m, reply.body = 1, response
 		}

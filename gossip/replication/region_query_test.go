@@ -62,3 +62,77 @@ func TestFirstQueryAfterAPartitionIsAnswered(t *testing.T) {
 		}
 	})
 }
+
+// The two ends of a link notice its failure at different times. So the other region may lose an answer long after this
+// one has dealt with the failure.
+func TestQueriesEndSoonAfterLinksFail(t *testing.T) {
+	property.Check(t, func(r *rapid.T) {
+		s := logRegions(r, withLog)
+		other := map[string]string{"eu": "us", "us": "eu"}
+		linked := func(a, b *testNode) bool { return a.linkedLocked(b.start) != nil }
+		relink := func(a, b *testNode) {
+			works := linked(a, b) && linked(b, a)
+			if a.bridge && b.bridge && !works {
+				s.down(a, b, "replaced")
+				s.up(a, b)
+			}
+		}
+
+		pending := 0
+		for range 40 {
+			a := s.node(rapid.Uint64Range(1, 6).Draw(r, "node"))
+			b := s.in(other[a.self.Region])[rapid.IntRange(0, 2).Draw(r, "peer")]
+			switch rapid.SampledFrom([]string{"fail", "link", "ask", "run"}).Draw(r, "step") {
+			case "fail":
+				a.Down(b.start, errBroken)
+			case "link":
+				relink(a, b)
+			case "ask":
+				pending++
+				a.QueryRegion(b.self.Region, []byte("hello"), func([]byte, bool) { pending-- })
+			case "run":
+				s.run(20 * time.Millisecond)
+			}
+		}
+		for _, a := range s.in("eu") {
+			for _, b := range s.in("us") {
+				relink(a, b)
+			}
+		}
+		s.run(2 * time.Second)
+
+		if pending != 0 {
+			r.Fatalf("%d queries are still waiting", pending)
+		}
+	})
+}
+
+func TestSlowQueryIsAnsweredOnce(t *testing.T) {
+	// A release without probes would pass them to its store.
+	for _, wire := range []uint64{wireProbes - 1, wireProbes} {
+		s := newTestCluster(t, 0, withLog)
+		s.wire = wire
+		for i, region := range []string{"eu", "us", "us"} {
+			m := memberIn(region, uint64(i+1))
+			m.MaxWire = wire
+			s.add(m)
+		}
+		s.syncMembers()
+		s.connect()
+		s.linkBridges()
+		s.run(2 * settleFor)
+		asker, recipient := s.nodes[0], s.nodes[1]
+
+		recipient.hangs = true
+		var response string
+		asker.QueryRegion("us", []byte("hello"), func(b []byte, _ bool) { response = string(b) })
+		s.run(queryTimeout / 2)
+		queued := slices.DeleteFunc(slices.Clone(recipient.jobs), func(j job) bool { return j.peer != regionHash("eu") })
+		expect(t, "probes are queued behind the query", len(queued) > 1, wire == wireProbes)
+		recipient.hangs = false
+		s.run(time.Second)
+
+		expect(t, "response", response, "re: hello")
+		expect(t, "reads of the store", recipient.log().requests, 1)
+	}
+}
