@@ -123,13 +123,18 @@ func (r *remote) applyFetch(keys *KeySet, err error, log *slog.Logger) {
 	}
 }
 
-// refresh requests a fetch and waits up to fetchWait for it. It reports whether the keys are current, which means that
-// the last fetch has ended and succeeded.
+// refresh requests a fetch, unless one has replaced the tried keys already, and waits up to fetchWait for it. It reports
+// whether the keys are current, which means that the last fetch has ended and succeeded.
 //
 // Fetches are rate limited, because any client can send a token that the keys do not verify. If the limit prevents a
 // fetch, the keys are not current for a token that was issued after the last one: its key may be newer.
-func (r *remote) refresh(ctx context.Context, issued time.Time) (current bool) {
+func (r *remote) refresh(ctx context.Context, tried *KeySet, issued time.Time) (current bool) {
 	r.mu.Lock()
+	justFetched := r.fetched == nil && r.issuer.public.Load() != tried
+	if justFetched {
+		defer r.mu.Unlock()
+		return r.err == nil
+	}
 	if r.fetched == nil && r.keyCount() > 0 && time.Since(r.lastRefresh) >= refetchEvery {
 		r.fetched, r.lastRefresh = make(chan struct{}), time.Now()
 		select {

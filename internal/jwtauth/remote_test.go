@@ -93,6 +93,28 @@ func TestRemoteKeysAreRotated(t *testing.T) {
 	})
 }
 
+// A fetch may end between a request's failed verification and its call to refresh. Another fetch would use up the rate
+// limit, and delay a rotation.
+func TestRefreshAfterAConcurrentFetch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := edSigner("a"), edSigner("b")
+		release := make(chan struct{})
+		v, p := following(t, func(w http.ResponseWriter, r *http.Request) {
+			<-release
+			sends(setOf(a.jwk()))(w, r)
+		})
+		tried := v.issuers[0].public.Load()
+		close(release)
+		synctest.Wait()
+
+		if !v.issuers[0].remote.refresh(t.Context(), tried, time.Now()) {
+			t.Error("the keys are not current after a successful fetch")
+		}
+		p.setHandler(sends(setOf(a.jwk(), b.jwk())))
+		expect(t, v, "a new key", b.token(nil), true)
+	})
+}
+
 func TestRemoteFailures(t *testing.T) {
 	a := edSigner("a")
 	for name, fails := range map[string]http.HandlerFunc{

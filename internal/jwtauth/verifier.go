@@ -167,7 +167,8 @@ func (i *issuer) checkSignature(ctx context.Context, t *token) error {
 	if t.method == jwt.SigningMethodHS256 {
 		return i.secret.Load().verify(t)
 	}
-	err := i.public.Load().verify(t)
+	keys := i.public.Load()
+	err := keys.verify(t)
 	if err == nil || i.remote == nil {
 		return err
 	}
@@ -175,7 +176,7 @@ func (i *issuer) checkSignature(ctx context.Context, t *token) error {
 	if at, _ := t.claims.GetIssuedAt(); at != nil && errors.Is(err, errUnknownKey) {
 		issued = at.Time
 	}
-	current := i.remote.refresh(ctx, issued)
+	current := i.remote.refresh(ctx, keys, issued)
 	if err = i.public.Load().verify(t); err != nil && !current {
 		return ErrNoKeys
 	}
