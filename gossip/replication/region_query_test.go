@@ -10,8 +10,8 @@ import (
 	"cartd/internal/testutil/property"
 )
 
-// A dropped query holds up the pull for queryTimeout. So a node that can reach a region must get its answer, in whatever
-// order the links come up, the nodes tick and the frames arrive.
+// A dropped query delays the pull. So a node that can reach a region must get its answer, in whatever order the links
+// come up, the nodes tick and the frames arrive.
 func TestFirstQueryAfterAPartitionIsAnswered(t *testing.T) {
 	property.Check(t, func(r *rapid.T) {
 		s := logRegions(r, withLog)
