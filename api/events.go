@@ -180,12 +180,12 @@ func (y *relay) stream(owner http.RoundTripper) (responded bool) {
 		y.server.newStream(y.w).write(nil)
 		return true
 	case err != nil:
-		y.logFailedAttempt(err)
+		y.recordFailedAttempt(err)
 		return false
 	case response.StatusCode != http.StatusOK:
 		return y.copyResponse(response, timer)
 	case !timer.Stop():
-		y.logFailedAttempt(context.DeadlineExceeded)
+		y.recordFailedAttempt(context.DeadlineExceeded)
 		return false
 	}
 	t := y.server.newStream(y.w)

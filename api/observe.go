@@ -154,6 +154,8 @@ type exchange struct {
 	measured bool
 	record   *record       // nil until a handler notes an id, or the record is written
 	took     time.Duration // until the response was complete, or an event stream started
+
+	maybeApplied bool // the request is a write that was forwarded to an owner whose response did not arrive
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}

@@ -149,6 +149,9 @@ func problemName(body []byte) string {
 // fail writes err as a problem response, and logs it if it is an internal error.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := problemOf(maskGeneratedKeyError(r, err))
+	if hidesLostAttempt(w, p.kind.status, p.kind.name) {
+		p = problemOf(errOutcomeUnknown)
+	}
 	if p.kind == internalError {
 		s.logFailure(w, r, err)
 	}

@@ -252,7 +252,7 @@ func (y *relay) try(owner http.RoundTripper) (responded bool) {
 		response, err = y.sendKeyless(ctx, owner)
 	}
 	if err != nil {
-		y.logFailedAttempt(err)
+		y.recordFailedAttempt(err)
 	} else {
 		defer response.Body.Close()
 		responded = y.copyResponse(response, timer)
@@ -269,24 +269,6 @@ func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Respon
 	path := &url.URL{Scheme: "https", Path: y.in.URL.Path, RawPath: y.in.URL.RawPath, RawQuery: y.in.URL.RawQuery}
 	r := y.request((&http.Request{Method: y.in.Method, URL: path}).WithContext(ctx))
 	return y.server.observer.send(r, routeOf(y.in), owner)
-}
-
-// errOutcomeUnknown is returned if an owner may have applied a write that cannot be retried without the risk of
-// applying it twice.
-var errOutcomeUnknown = &rules.Error{
-	Reason: rules.NotDurable,
-	Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry",
-}
-
-// maskGeneratedKeyError replaces a "too many idempotency keys" error with errOutcomeUnknown if this node generated the
-// key and is handling r after forwarding failed. The key limit means nothing to a client that sent no key, and an owner
-// may have applied the write. Other errors are returned unchanged.
-func maskGeneratedKeyError(r *http.Request, err error) error {
-	_, tried := r.Context().Deadline()
-	if tried && errors.Is(err, &rules.Error{Reason: rules.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
-		return errOutcomeUnknown
-	}
-	return err
 }
 
 var errKeyQuotaFull = errors.New("the cart's idempotency key quota is full, and a previously tried owner may have applied the write")
@@ -320,17 +302,22 @@ func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (respon
 		}
 	}()
 	n, err := body.ReadFrom(io.LimitReader(response.Body, maxRelayedSize+1))
+	problem := problemName(body.Bytes())
 	switch {
 	case err == nil && n > maxRelayedSize:
 		err = errTooLong
 	case err == nil && !timer.Stop():
 		err = context.DeadlineExceeded
-	case err == nil && y.isOwnerSpecific(problemName(body.Bytes())):
+	case err == nil && y.isOwnerSpecific(problem):
 		err = errOwnerNotConfigured
 	}
 	if err != nil {
-		y.logFailedAttempt(err)
+		y.recordFailedAttempt(err)
 		return false
+	}
+	if hidesLostAttempt(y.w, response.StatusCode, problem) {
+		y.server.fail(y.w, y.in, errOutcomeUnknown)
+		return true
 	}
 	y.copyHeader(response)
 	y.w.Write(body.Bytes()) // an error means that the client disconnected
@@ -386,13 +373,6 @@ func (y *relay) copyHeader(response *http.Response) {
 
 // isForwarded is the value of Cart-Forwarded, from which a load balancer learns that this node does not own the cart.
 var isForwarded = []string{"true"}
-
-// logFailedAttempt logs why an owner did not return a complete, usable response.
-func (y *relay) logFailedAttempt(err error) {
-	to := routeOf(y.in)
-	y.server.log.Debug("forwarding to an owner failed", "error", err, "method", to.method, "route", to.pattern,
-		"request_id", y.w.Header().Get("X-Request-Id"))
-}
 
 // removeHopByHop removes the headers that apply to a single connection. [RFC 9110, 7.6.1]
 func removeHopByHop(h http.Header) {
