@@ -108,6 +108,8 @@ func TestJoiningWithAnotherCustomerKey(t *testing.T) {
 		m.AsCustomer("anna", 503, "GET", harness.OwnCart, "")
 	}
 	harness.Await(t, "status lists both conflicting keys", func() bool { return len(first.Debug().Customers.OtherKeys) == 2 })
+	// No request is forwarded to a node that is still joining.
+	harness.Await(t, "all nodes of the region are active", first.AllActive(3))
 	first.AwaitOwn(200, "Cart-Customer", "anna")
 	for i := range 30 { // the node with the wrong key owns some of these carts
 		first.AddToOwn(fmt.Sprint("customer-", i), 1)

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"crypto/ed25519"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -178,10 +179,14 @@ func NewLogin(t *testing.T) (jwks, authorization string) {
 }
 
 // AsCustomer sends a request on behalf of a customer, and ends the test unless the response has the given status. The
-// node must run with --dev.
-func (p *Process) AsCustomer(customer string, status int, method, path, body string) Response {
+// node must run with --dev. Unless a 503 is expected, it retries with the same idempotency key after a timeout between nodes.
+func (p *Process) AsCustomer(customer string, status int, method, path, body string) (a Response) {
 	p.T.Helper()
-	a := p.Must(method, path, body, "Cart-Customer", customer)
+	key := rand.Text()
+	Await(p.T, method+" "+path+" is served", func() bool {
+		a = p.Must(method, path, body, "Cart-Customer", customer, "Idempotency-Key", key)
+		return a.Status == status || !a.mayBeTimeout()
+	})
 	if a.Status != status {
 		p.T.Fatalf("%s %s: %d %s, want %d", method, path, a.Status, a.Body, status)
 	}

@@ -31,6 +31,11 @@ type Response struct {
 	Problem api.Problem
 }
 
+// mayBeTimeout reports whether the response is one that healthy nodes return if the machine stalls during a request.
+func (a Response) mayBeTimeout() bool {
+	return a.Problem.Type == "/problems/cart-unavailable" || a.Problem.Type == "/problems/not-durable"
+}
+
 // Call sends a request to the node's API. body is JSON, or empty for none. headers alternates names and values.
 func (p *Process) Call(method, path, body string, headers ...string) (Response, error) {
 	r, err := http.NewRequest(method, p.API+path, strings.NewReader(body))
