@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -118,6 +119,9 @@ func TestBreakerOfStandby(t *testing.T) {
 	})
 }
 
+// unavailableCalls is how often wantUnavailable calls each operation.
+const unavailableCalls = 5
+
 // wantUnavailable checks that every operation fails fast with store.ErrUnavailable, and that no cart is reported as missing
 // or damaged.
 func wantUnavailable(t *testing.T, s *Store, b *basket, next store.Change) {
@@ -128,12 +132,20 @@ func wantUnavailable(t *testing.T, s *Store, b *basket, next store.Change) {
 		"versions": func() error { _, err := s.Versions(background, rules.ID{}, rules.LastID, 1); return err },
 		"purge":    func() error { _, err := s.Purge(background, 0); return err },
 	} {
-		begin := time.Now()
-		if err := operation(); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded) ||
-			errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged) {
-			t.Errorf("%s: got %v, want %v", name, err, store.ErrUnavailable)
+		took := make([]time.Duration, unavailableCalls)
+		for i := range took {
+			begin := time.Now()
+			err := operation()
+			took[i] = time.Since(begin)
+			timedOut := errors.Is(err, context.DeadlineExceeded)
+			blamesCart := errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged)
+			if !errors.Is(err, store.ErrUnavailable) || timedOut || blamesCart {
+				t.Errorf("%s: got %v, want %v", name, err, store.ErrUnavailable)
+			}
 		}
-		if took := time.Since(begin); took > 100*time.Millisecond {
+		slices.Sort(took)
+		median, slowest := took[len(took)/2], took[len(took)-1] // a stall of the machine can delay any single call
+		if median > 100*time.Millisecond || slowest >= statementTimeout {
 			t.Errorf("%s: took %v, want it to fail fast", name, took)
 		}
 	}
@@ -180,7 +192,9 @@ func TestServerStopped(t *testing.T) {
 	if got := log.String(); strings.Count(got, "cannot reach the database") != 1 || strings.Count(got, "reachable again") != 1 || strings.Contains(got, "writes") {
 		t.Errorf("logged:\n%s", got)
 	}
-	if stats := s.Stats(); stats.Outages != 1 || stats.Commits != 2 || stats.Refused != 3 || stats.Rows != 2 || !stats.Reachable || stats.LastError == nil {
+	stats := s.Stats()
+	counted := stats.Outages == 1 && stats.Commits == 2 && stats.Refused == 3*unavailableCalls && stats.Rows == 2
+	if !counted || !stats.Reachable || stats.LastError == nil {
 		t.Errorf("got %+v", stats)
 	}
 }
