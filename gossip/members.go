@@ -19,8 +19,11 @@ import (
 
 const (
 	maxConcurrentJoins = 16
-	broadcastTimeout   = time.Second     // how long to wait for the broadcast of an update or a departure
-	reannounceAfter    = 2 * time.Second // memberlist can drop an update that races with others of the same size
+	broadcastTimeout   = time.Second // how long to wait for the broadcast of an update or a departure
+
+	// memberlist can drop an update that races with another of the same size, so each update is repeated.
+	reannouncements = 3
+	reannounceAfter = 2 * time.Second // the delay of the first repetition, and the mean interval of the others
 
 	// wanPushPull is the interval of full state exchanges in the WAN pool. It is short so that a bridge change spreads
 	// soon even if both of its announcements were lost.
@@ -46,7 +49,8 @@ type members struct {
 	rejoin       *Rejoin
 	seeds        map[string]map[string]joinResult // last join results, by seed and then by resolved address
 	list         *memberlist.Memberlist           // nil before start and after stop
-	reannounceAt time.Time                        // when to repeat the last announcement; zero if none is pending
+	reannounceAt time.Time                        // when to repeat the last announcement
+	repeatsLeft  int                              // how often it remains to be repeated
 	stopped      bool                             // this process is leaving or has left
 
 	challenges   sync.WaitGroup
@@ -187,14 +191,26 @@ func (m *members) setState(state replication.MemberState) {
 }
 
 // updateSelf applies change to the metadata of this process and waits up to a second for the broadcast. The
-// announcement is repeated after reannounceAfter.
+// announcement is repeated in the following seconds.
 func (m *members) updateSelf(change func(self *replication.Member)) {
 	m.mu.Lock()
 	change(&m.self)
 	m.reannounceAt = time.Now().Add(reannounceAfter)
+	m.repeatsLeft = reannouncements
 	m.mu.Unlock()
 	m.signal()
 	m.announce()
+}
+
+// takeReannouncementLocked reports whether the last announcement must be repeated now, and schedules the next repetition.
+// The interval is random, or the updates of two nodes that changed together would race every time. m.mu must be held.
+func (m *members) takeReannouncementLocked(now time.Time) bool {
+	if m.repeatsLeft == 0 || now.Before(m.reannounceAt) {
+		return false
+	}
+	m.repeatsLeft--
+	m.reannounceAt = now.Add(reannounceAfter/2 + rand.N(reannounceAfter))
+	return true
 }
 
 // announce broadcasts the metadata of this process and waits up to a second for the broadcast to finish.

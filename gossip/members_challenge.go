@@ -142,10 +142,25 @@ func (t *transport) challenge(other replication.Member) error {
 // Uncovered is like [replication.Core.Uncovered], but also counts as away the active nodes that are announced and have
 // not yet proved that they are alive. It is safer for a joining node to wait briefly for a dead node than to miss the
 // unsaved changes of a live one.
+//
+// A linked peer that is not announced counts as away too. It stands for the members that this node's join has yet to return.
 func (n *Node) Uncovered() (linked, away int) {
-	candidates := n.members.activeCandidates() // read first, so that a candidate promoted meanwhile is not missed
+	// A process passes through these stages in this order, so one that advances meanwhile is not missed.
+	unannounced := n.unannouncedPeers()
+	candidates := n.members.activeCandidates()
 	linked, away = n.core.Uncovered()
-	return linked, away + candidates
+	return linked, away + candidates + unannounced
+}
+
+// unannouncedPeers returns the number of linked processes of this region that memberlist does not list.
+func (n *Node) unannouncedPeers() (count int) {
+	for start, l := range n.links.all() {
+		_, announced := n.members.byStart(start)
+		if !announced && !l.remote {
+			count++
+		}
+	}
+	return count
 }
 
 func (m *members) activeCandidates() (n int) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -12,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"cartd/gossip/replication"
 	"cartd/internal/testutil"
@@ -231,6 +234,41 @@ func TestCandidateThatAnswersLate(t *testing.T) {
 		testutil.Sleep(maxChallengeDelay + time.Second)
 		if !linked(append(nodes, newcomer)...) {
 			t.Error("the newcomer is not linked after the network healed")
+		}
+	})
+}
+
+// heldMerge delays the end of each join until it is closed.
+type heldMerge chan struct{}
+
+func (h heldMerge) NotifyMerge([]*memberlist.Node) error {
+	<-h
+	return nil
+}
+
+// A peer can link with a newcomer whose join has not returned the members yet. The newcomer must not take that peer for
+// the whole region.
+func TestLinkBeforeTheJoinEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newMemoryNetwork()
+		nodes := startMemory(t, network)
+		held := make(heldMerge)
+		newcomer := start(t, Options{
+			Network: network.host("10.0.0.4"), Join: []string{nodes[0].addr()},
+			Member: replication.Member{Start: math.MaxUint64, State: replication.Joining},
+			tune:   func(c *memberlist.Config) { c.Merge = held },
+		})
+		testutil.Sleep(50 * time.Millisecond) // too short for gossip to tell the other nodes
+		if peers, members := newcomer.Core().Peers(), len(newcomer.Status().Members); peers != 1 || members != 0 {
+			t.Errorf("got %d peers and %d members, want 1 and 0", peers, members)
+		}
+		if _, away := newcomer.Uncovered(); away == 0 {
+			t.Error("the newcomer waits for no other node")
+		}
+		close(held)
+		testutil.Sleep(5 * time.Second)
+		if linked, away := newcomer.Uncovered(); linked != 0 || away != 0 {
+			t.Errorf("after the join, the newcomer waits for %d linked nodes and %d others", linked, away)
 		}
 	})
 }

@@ -210,8 +210,7 @@ func (m *members) rejoinUntil(ctx context.Context) {
 		if len(round) > 0 {
 			joins.Go(func() { joinInOrder(round) })
 		}
-		if !m.reannounceAt.IsZero() && !now.Before(m.reannounceAt) {
-			m.reannounceAt = time.Time{}
+		if m.takeReannouncementLocked(now) {
 			joins.Go(m.announce)
 		}
 		m.mu.Unlock()

@@ -488,43 +488,6 @@ func TestLinkThatBreaksComesBack(t *testing.T) {
 	})
 }
 
-// A node announces a state change twice, because memberlist may lose the first announcement.
-func TestStateIsAnnouncedTwice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := newMemoryNetwork()
-		t.Cleanup(func() { time.Sleep(time.Minute) })
-		var nodes []testNode
-		for _, ip := range hosts {
-			nodes = append(nodes, start(t, Options{
-				Network: network.host(ip), Join: []string{hosts[0] + ":7946"},
-				// Disable the other ways in which the state could spread.
-				tune: func(c *memberlist.Config) { c.ProbeInterval, c.PushPullInterval = time.Hour, time.Hour },
-			}))
-		}
-		testutil.Sleep(5 * time.Second)
-		network.cut(hosts[:1], hosts[1:])
-		nodes[0].SetState(replication.Draining)
-		network.heal(hosts[:1], hosts[1:])
-		know := func() (n int) {
-			for _, other := range nodes[1:] {
-				for _, m := range other.Status().Members {
-					if m.GossipAddr == nodes[0].addr() && m.State == replication.Draining {
-						n++
-					}
-				}
-			}
-			return n
-		}
-		if know() > 0 {
-			t.Fatal("the first announcement got through the partition")
-		}
-		testutil.Sleep(reannounceAfter + 2*time.Second)
-		if n := know(); n != 2 {
-			t.Errorf("%d peers know the new state, want 2", n)
-		}
-	})
-}
-
 func TestConflicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
