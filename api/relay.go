@@ -228,8 +228,8 @@ func (y *relay) localDeadline() time.Time {
 	return y.deadline
 }
 
-// try forwards the request to one owner and reports whether the client has been sent a response. Even a 503 is passed
-// on, because the owner has already tried its peers and the database. The attempt fails if the connection breaks, the
+// try forwards the request to one owner and reports whether the client has been sent a response. Even a 503 is
+// final, because the owner has already tried its peers and the database. The attempt fails if the connection breaks, the
 // owner times out, or the owner is not configured for the request.
 //
 // As with local requests, a client disconnect does not cancel the attempt.

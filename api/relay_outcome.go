@@ -38,7 +38,7 @@ func (y *relay) recordFailedAttempt(err error) {
 	}
 }
 
-// hidesLostAttempt reports whether a problem must be replaced with errOutcomeUnknown. Clients take every 503 but
+// hidesLostAttempt reports whether an error response must be replaced with errOutcomeUnknown. Clients take every 503 but
 // not-durable to mean that their write had no effect, but an earlier owner may have applied it.
 func hidesLostAttempt(w http.ResponseWriter, status int, problem string) bool {
 	deniesEffect := status == http.StatusServiceUnavailable && problem != kindOf[rules.NotDurable].name
