@@ -20,6 +20,7 @@ import (
 const (
 	erasureHeader   = "Cart-Erasure"
 	uncertainHeader = "Cart-Uncertain"
+	keptHeader      = "Cart-Options-Kept"
 	eraseOptions    = "erase_options" // a query parameter, or a field of the body
 )
 
@@ -37,28 +38,39 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 		s.fail(w, r, err)
 		return
 	}
-	reportErasure(w, !result.Affected.Empty(), result.Uncertain)
+	reportErasure(w, !result.Affected.Empty(), result)
 	w.Header()["Cart-Durability"] = durabilityHeader(r, result.Reached)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// maxUncertainIDs keeps the header below 4 KiB, which is the default limit of some proxies.
-const maxUncertainIDs = 100
+// These limits keep the headers below 4 KiB together, which is the default limit of some proxies.
+const (
+	maxUncertainIDs = 100
+	maxKeptIDs      = 25
+)
 
-func reportErasure(w http.ResponseWriter, found bool, uncertain privacy.IDs) {
+func reportErasure(w http.ResponseWriter, found bool, result privacy.Erasure) {
 	effect := checkout.NothingFound
 	if found {
 		effect = checkout.Erased
 	}
 	w.Header().Set(erasureHeader, string(effect))
-	ids := textsOf(slices.Concat(uncertain.Checkouts, uncertain.Carts))
-	if len(ids) > maxUncertainIDs {
-		ids = append(ids[:maxUncertainIDs], "...")
+	uncertain := firstIDs(slices.Concat(result.Uncertain.Checkouts, result.Uncertain.Carts), maxUncertainIDs)
+	if len(uncertain) > 0 {
+		w.Header().Set(uncertainHeader, strings.Join(uncertain, ", "))
+		exchangeOf(w).ensureRecord().uncertain = uncertain // the caller may not read the header
 	}
-	if len(ids) > 0 {
-		w.Header().Set(uncertainHeader, strings.Join(ids, ", "))
-		exchangeOf(w).ensureRecord().uncertain = ids // the caller may not read the header
+	if kept := firstIDs(result.KeptOptions, maxKeptIDs); len(kept) > 0 {
+		w.Header().Set(keptHeader, strings.Join(kept, ", "))
 	}
+}
+
+// firstIDs returns up to limit ids as text, followed by "..." if there are more.
+func firstIDs(ids []rules.ID, limit int) []string {
+	if len(ids) > limit {
+		return append(textsOf(ids[:limit]), "...")
+	}
+	return textsOf(ids)
 }
 
 func textsOf(ids []rules.ID) (texts []string) {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"path"
 	"slices"
 	"testing"
 	"time"
@@ -118,6 +119,54 @@ func TestErasureOfACustomersLineOptions(t *testing.T) {
 	m.do("DELETE", "/v1/customers/bob?unknown=1", "", m.admin...).want(204).wantErasure("erased")
 	m.do("GET", ada, "", m.admin...).wantNo("ada@").wantNo("For Zed")
 	m.do("GET", bob, "", m.admin...).wantNo("bob@").wantContains("For Zed")
+}
+
+func TestErasureNamesCheckoutsThatKeepOptions(t *testing.T) {
+	const customer = "/v1/customers/ada?"
+	const priced = `{"sku":"MUG","options":{"engraving":"For Zed"},"unit_price":{"amount":1400,"currency":"EUR"}}`
+	for name, test := range map[string]struct {
+		erasure      string
+		pays, isKept bool
+	}{
+		"guest":                  {erasure: zoe + "&", isKept: true},
+		"guest who is paying":    {erasure: zoe + "&", pays: true, isKept: true},
+		"customer":               {erasure: customer}, // the checkout is deleted
+		"customer who is paying": {erasure: customer, pays: true, isKept: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := openFullShop(t)
+			c := m.cartScene()
+			if test.erasure == customer {
+				c.path, c.credentials = m.cartOf("ada"), as("ada")
+			}
+			m.buy(c.path, "zoe@shop.example", c.credentials...)
+			m.do("PATCH", c.path, `{"email":"zoe@shop.example"}`, c.credentials...).want(200)
+			seen := m.do("POST", c.path+lineItemsPath, priced, m.storefront...).want(200).header.Get("Cart-Context")
+			headers := slices.Concat(c.credentials, []string{"Cart-Context", seen})
+			open := m.do("POST", c.path+"/checkout", "", headers...).want(201).header.Get("Location")
+			if test.pays {
+				m.do("POST", open+"/payments", "", m.storefront...).want(201)
+			}
+
+			want := ""
+			if test.isKept {
+				want = path.Base(open)
+			}
+			erased := m.do("DELETE", test.erasure+"erase_options=true", "", m.admin...).want(204)
+			if got := erased.header.Get("Cart-Options-Kept"); got != want {
+				t.Fatalf("the erasure names %q, want %q", got, want)
+			}
+			if test.pays {
+				m.do("POST", open+"/complete", "", m.storefront...).want(200).wantContains("For Zed")
+			} else if test.isKept {
+				m.do("POST", open+"/cancel", "", m.storefront...).want(200).wantContains("For Zed")
+			}
+			if test.isKept {
+				m.do("POST", open+"/erase?erase_options=true", "", m.admin...).want(200)
+			}
+			m.do("GET", checkoutsRoute, "", m.admin...).want(200).wantNo("For Zed")
+		})
+	}
 }
 
 func TestEraseOptionsInABody(t *testing.T) {

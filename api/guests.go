@@ -56,14 +56,15 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
 	data, err := s.guests().Find(ctx, email)
+	var result privacy.Erasure
 	if err == nil {
-		noteErased(w, data.Affected())
-		err = s.guests().Erase(ctx, data, options, s.durability)
+		result, err = s.guests().Erase(ctx, data, options, s.durability)
+		noteErased(w, result.Affected)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	reportErasure(w, !data.Empty(), data.Uncertain)
+	reportErasure(w, !data.Empty(), result)
 	w.WriteHeader(http.StatusNoContent)
 }

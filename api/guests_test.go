@@ -197,11 +197,14 @@ func TestOrderWithoutAnEmailIsUncertain(t *testing.T) {
 	}
 }
 
-func TestUncertainHeaderIsBounded(t *testing.T) {
+func TestErasureHeadersAreBounded(t *testing.T) {
 	w := httptest.NewRecorder()
-	reportErasure(w, true, privacy.IDs{Checkouts: make([]rules.ID, 1000)})
-	if ids := strings.Split(w.Header().Get(uncertainHeader), ", "); len(ids) != maxUncertainIDs+1 || ids[maxUncertainIDs] != "..." {
-		t.Errorf("got %v", ids)
+	many := make([]rules.ID, 1000)
+	reportErasure(w, true, privacy.Erasure{Uncertain: privacy.IDs{Checkouts: many}, KeptOptions: many})
+	for name, limit := range map[string]int{uncertainHeader: maxUncertainIDs, keptHeader: maxKeptIDs} {
+		if ids := strings.Split(w.Header().Get(name), ", "); len(ids) != limit+1 || ids[limit] != "..." {
+			t.Errorf("%s: got %v", name, ids)
+		}
 	}
 }
 

@@ -1610,6 +1610,7 @@ paths:
           description: The guest was erased.
           headers:
             Cart-Uncertain: {$ref: '#/components/headers/CartUncertain'}
+            Cart-Options-Kept: {$ref: '#/components/headers/CartOptionsKept'}
             Cart-Erasure: {$ref: '#/components/headers/CartErasure'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1682,6 +1683,7 @@ paths:
           description: The customer was erased.
           headers:
             Cart-Uncertain: {$ref: '#/components/headers/CartUncertain'}
+            Cart-Options-Kept: {$ref: '#/components/headers/CartOptionsKept'}
             Cart-Erasure: {$ref: '#/components/headers/CartErasure'}
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -2179,6 +2181,12 @@ components:
       description: |
         `unsaved` if a crash of the node would lose the link between the two customer IDs, because the ledger is down, no
         cart was merged, and the node has no data directory. Repeat the request until the header is absent.
+      schema: {type: string}
+    CartOptionsKept:
+      description: |
+        With `erase_options`, the IDs of the checkouts that keep their line options because they can still be completed,
+        separated by commas. Complete or cancel each, and then erase it by its ID. The header is absent if there are none.
+        After 25 IDs it ends with `...`; the erasure's log line lists all of the person's checkouts.
       schema: {type: string}
     CartUncertain:
       description: |

@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -106,8 +107,10 @@ func (s *Service) eraseCustomer(ctx context.Context, q CustomerErasure) (result 
 		return result, err
 	}
 	result.Affected, result.Uncertain = p.idsOf(privacy.Own), p.idsOf(privacy.Uncertain)
+	var unfinished []ID
 	if q.Options { // first, because a retry could not find the checkouts once they have lost their customer
-		if err := s.eraseClosedOptions(ctx, p.rowsOf(privacy.Own)); err != nil {
+		unfinished, err = s.eraseClosedOptions(ctx, p.rowsOf(privacy.Own))
+		if err != nil {
 			return result, err
 		}
 	}
@@ -122,23 +125,42 @@ func (s *Service) eraseCustomer(ctx context.Context, q CustomerErasure) (result 
 			return result, err
 		}
 	}
+	result.KeptOptions = convertIDs[rules.ID](s.withOptions(ctx, unfinished))
 	return result, nil
 }
 
-func (s *Service) eraseClosedOptions(ctx context.Context, rows []Row) error {
+// eraseClosedOptions erases the line options of the closed checkouts among rows, and returns the others.
+func (s *Service) eraseClosedOptions(ctx context.Context, rows []Row) (unfinished []ID, _ error) {
 	for _, row := range rows {
 		if !row.closed(s.earliestNow()) {
+			unfinished = append(unfinished, row.ID)
 			continue
 		}
 		c, err := checkoutAt(row, s.now())
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := s.eraseOptions(ctx, c); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return unfinished, nil
+}
+
+// withOptions returns those of the checkouts that still exist and have line options. After a failed read it assumes that the
+// rest do, because the erasure is done, and a retry would not find them.
+func (s *Service) withOptions(ctx context.Context, ids []ID) (found []ID) {
+	for i, id := range ids {
+		c, err := s.get(ctx, id, trusted)
+		switch {
+		case errors.Is(err, ErrNotFound):
+		case err != nil:
+			return append(found, ids[i:]...)
+		case c.hasOptions():
+			found = append(found, id)
+		}
+	}
+	return found
 }
 
 // eraseCartsOf erases a customer's carts in the store, and returns the ids for which the ledger must reject openings.

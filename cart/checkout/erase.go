@@ -202,10 +202,14 @@ func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
 // closed reports whether it is too late to complete the checkout.
 func (h Head) closed(now time.Time) bool { return h.State.final() || h.tooLate(now) }
 
+func (c *Checkout) hasOptions() bool {
+	return slices.ContainsFunc(c.Lines, func(l rules.OfferLine) bool { return len(l.Options) > 0 })
+}
+
 // eraseOptions removes the options of c's lines, in c and in the ledger. Those lines get new ids, because an id is a
 // hash of the options.
 func (s *Service) eraseOptions(ctx context.Context, c *Checkout) error {
-	if !slices.ContainsFunc(c.Lines, func(l rules.OfferLine) bool { return len(l.Options) > 0 }) {
+	if !c.hasOptions() {
 		return nil
 	}
 	renamed := make(map[rules.LineID]rules.LineID)

@@ -69,10 +69,13 @@ func (p privacyService) Erase(ctx context.Context, ids privacy.IDs) error {
 	return p.s.eraseCheckouts(ctx, convertIDs[ID](ids.Checkouts))
 }
 
-func (p privacyService) EraseOptions(ctx context.Context, checkout rules.ID) error {
+func (p privacyService) EraseOptions(ctx context.Context, checkout rules.ID) (kept bool, _ error) {
 	c, err := p.s.get(ctx, ID(checkout), trusted)
-	if err != nil || !c.closed(p.s.earliestNow()) {
-		return err
+	if err != nil {
+		return false, err
 	}
-	return p.s.eraseOptions(ctx, c)
+	if !c.closed(p.s.earliestNow()) {
+		return c.hasOptions(), nil
+	}
+	return false, p.s.eraseOptions(ctx, c)
 }

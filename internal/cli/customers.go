@@ -106,6 +106,7 @@ func (e *customerEraser) erase(cmd *cobra.Command, c *apiClient, id, query strin
 	if err != nil {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
+	warnOfKeptOptions(cmd.ErrOrStderr(), response.header)
 	uncertain := response.header.Get("Cart-Uncertain")
 	switch effect := response.header.Get("Cart-Erasure"); {
 	case effect == "" && query != "":

@@ -35,6 +35,26 @@ func TestEraseCommands(t *testing.T) {
 	}
 }
 
+func TestEraseCommandsNameCheckoutsThatKeepOptions(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprint(w, `{"checkouts":[{"id":"first"}]}`)
+			return
+		}
+		w.Header().Set("Cart-Erasure", "erased")
+		w.Header().Set("Cart-Options-Kept", "first, second")
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer server.Close()
+	for _, command := range []string{"customers erase ada", "guests erase ada@shop.example --yes"} {
+		code, _, stderr := cartd(t, strings.Fields(command+" --erase-options --url "+server.URL)...)
+		warned := strings.Contains(stderr, "cartd checkouts erase --erase-options") && strings.Contains(stderr, "first, second")
+		if code != 0 || !warned {
+			t.Errorf("%s: exit code %d: %s", command, code, stderr)
+		}
+	}
+}
+
 func TestPreviewOfACustomersErasure(t *testing.T) {
 	const export = `{"checkouts":[{"id":"own"}],"uncertain_checkout_ids":["doubtful"],"undelivered_checkout_ids":["unsent"]}`
 	for flags, stdoutHas := range map[string]string{"--dry-run": "own", "": "except for what may be another person's: doubtful"} {

@@ -70,9 +70,11 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 		return err
 	}
 	path := guestPath(email) + strings.Replace(query, "?", "&", 1)
-	if _, err := c.call(cmd.Context(), http.MethodDelete, path, http.StatusNoContent); err != nil {
+	response, err := c.exchange(cmd.Context(), http.MethodDelete, path, http.StatusNoContent)
+	if err != nil {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
+	warnOfKeptOptions(cmd.ErrOrStderr(), response.header)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is erased\n", printable(email))
 	return err
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 )
 
@@ -25,5 +26,13 @@ func warnOfUndelivered(w io.Writer, checkouts []string) {
 	if len(checkouts) > 0 {
 		fmt.Fprintf(w, "\nWarning: the webhook of these paid orders has not been delivered. After the erasure, it arrives without the\n"+
 			"email and addresses:\n  %s\n", printable(strings.Join(checkouts, ", ")))
+	}
+}
+
+// warnOfKeptOptions lists the checkouts whose line options an erasure has left, according to the headers of its response.
+func warnOfKeptOptions(w io.Writer, header http.Header) {
+	if checkouts := header.Get("Cart-Options-Kept"); checkouts != "" {
+		fmt.Fprintf(w, "\nWarning: these checkouts can still be completed, so they keep their line options. Once one is completed or\n"+
+			"canceled, erase it with cartd checkouts erase --erase-options:\n  %s\n", printable(checkouts))
 	}
 }

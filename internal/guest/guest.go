@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -102,36 +103,48 @@ func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
 // Erase erases the result of [Service.Find]. With options, closed checkouts also lose their line options. After an error,
 // the caller must repeat both calls. The steps are ordered so that Find still returns whatever remains, and a repeat skips
 // what is done.
-func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Durability) error {
+func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Durability) (privacy.Erasure, error) {
+	result := privacy.Erasure{Affected: d.Affected(), Uncertain: d.Uncertain}
 	// This precedes the options, because lines without them have other ids, and would no longer count as sold.
 	err := forEach(ctx, storeCalls, d.parts, func(ctx context.Context, part store.Listed) error {
 		_, err := s.Carts.ClearPersonal(ctx, part, want)
 		return err
 	})
 	if err != nil {
-		return err
+		return result, err
 	}
 	if options {
-		if err := forEach(ctx, ledgerCalls, d.Checkouts, s.eraseOptions); err != nil {
-			return err
+		result.KeptOptions, err = s.eraseOptions(ctx, d.Checkouts)
+		if err != nil {
+			return result, err
 		}
 	}
 	err = forEach(ctx, storeCalls, d.exclusive, func(ctx context.Context, id rules.ID) error { return s.Carts.EraseGuest(ctx, id, want) })
 	if err != nil || s.Checkouts == nil {
-		return err
+		return result, err
 	}
-	return s.eraseLedger(ctx, d)
+	return result, s.eraseLedger(ctx, d)
 }
 
-func (s Service) eraseOptions(ctx context.Context, c *checkout.Checkout) error {
-	if !hasOptions(c) {
-		return nil
-	}
-	err := s.Checkouts.Privacy().EraseOptions(ctx, rules.ID(c.ID))
-	if errors.Is(err, checkout.ErrNotFound) { // it was purged meanwhile
-		return nil
-	}
-	return err
+// eraseOptions erases the line options of the closed checkouts, and returns the others that have options.
+func (s Service) eraseOptions(ctx context.Context, checkouts []*checkout.Checkout) (kept []rules.ID, err error) {
+	var mu sync.Mutex
+	err = forEach(ctx, ledgerCalls, checkouts, func(ctx context.Context, c *checkout.Checkout) error {
+		if !hasOptions(c) {
+			return nil
+		}
+		isKept, err := s.Checkouts.Privacy().EraseOptions(ctx, rules.ID(c.ID))
+		if errors.Is(err, checkout.ErrNotFound) { // it was purged meanwhile
+			return nil
+		}
+		if isKept {
+			mu.Lock()
+			defer mu.Unlock()
+			kept = append(kept, rules.ID(c.ID))
+		}
+		return err
+	})
+	return kept, err
 }
 
 func (s Service) eraseLedger(ctx context.Context, d Data) error {

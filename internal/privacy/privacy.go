@@ -55,6 +55,10 @@ type Erasure struct {
 	Reached   store.Reached
 	Affected  IDs // may have duplicates; set even if the erasure fails, because some may be erased
 	Uncertain IDs // left unchanged
+
+	// KeptOptions are the checkouts whose line options were not erased as requested, because they can still be completed.
+	// They no longer name the person, so another erasure would not find them.
+	KeptOptions []rules.ID
 }
 
 // Checkouts is the part of the checkout service that exports and erasures need.
@@ -76,8 +80,8 @@ type Checkouts interface {
 	// EraseReminders deletes the reminders of a guest cart.
 	EraseReminders(ctx context.Context, cart rules.ID) error
 
-	// EraseOptions removes the line options of a checkout, unless it can still be completed.
-	EraseOptions(ctx context.Context, checkout rules.ID) error
+	// EraseOptions removes the line options of a checkout. It keeps them if the checkout can still be completed.
+	EraseOptions(ctx context.Context, checkout rules.ID) (kept bool, err error)
 
 	// Erase removes the personal data of checkouts, and of all checkouts and reminders of erased guest carts. It does not wait
 	// for a payment.

@@ -124,6 +124,30 @@ inBrowser('on a phone, each kind of id finds an order, and a shopper’s text st
   assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${checkout}`)), /onerror|"blue"/);
 });
 
+inBrowser('an erasure names the checkout that keeps its line options', desktop, async (page) => {
+  const checkout = await startPayment(await fillCart({ email: 'ines@example.com' }), 'pi_10');
+
+  await signIn(page, keys.admin);
+  await search(page, 'ines@example.com');
+  await click(page, 'Erase');
+  await page.getByLabel('Also erase line options').check();
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the guest');
+  await expectText(page.getByRole('status'), new RegExp(`keep their line options.*${checkout}`));
+  await checkAccessibility(page, 'office-kept-options');
+
+  await complete(checkout, 'A-1044');
+  await search(page, checkout);
+  await region(page, 'Checkouts').getByRole('link', { name: 'A-1044' }).click();
+  await region(page, 'Shopper').waitFor();
+  await click(page, 'Erase…');
+  await page.getByLabel('Also erase line options').check();
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the checkout');
+  await expectText(page.getByRole('status'), /The checkout was erased/);
+  assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${checkout}`)), /"blue"/);
+});
+
 inBrowser('a cart that was merged at a login is not offered for a guest’s erasure', desktop, async (page) => {
   const cart = await fillCart({ email: 'li@example.com' });
   const { body: { token } } = await backEnd('POST', `/v1/carts/${cart}/tokens`);

@@ -57,12 +57,16 @@ func TestGuestHistories(t *testing.T) {
 	startsWithAnn := func(h []visit) bool { return h[0].who == "ann" && h[0].then != "erased" }
 	histories := enumerate(t, guestSteps(), startsWithAnn,
 		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 200), testutil.Size(20, 100))
+	// In this one, a payment ends between two erasures.
+	histories = append(histories, []visit{
+		{"ann", "email+street", "pays"}, {"bob", "email+street", "leaves"}, {"ann", "", "erased"}, {"ann", "email", "orders"},
+	})
 	onBothLedgers(t, func(t *testing.T, s *shop) {
 		needed := make(map[exception]bool)
 		for _, history := range histories {
 			for _, last := range [][]string{{"ann", "bob"}, {"bob", "ann"}} {
 				s.runs++
-				b := &browser{shop: s, needed: needed}
+				b := &browser{shop: s, needed: needed, keptOptions: make(map[string][]string)}
 				for _, v := range slices.Concat(history, []visit{{who: last[0], then: "erased"}, {who: last[1], then: "erased"}}) {
 					b.step(v)
 				}
@@ -90,6 +94,8 @@ type browser struct {
 	carts       []string // all of them, including the customers'
 	cart, token string   // the current guest cart, if any
 	paying      string   // the checkout with a pending payment, if any
+
+	keptOptions map[string][]string // by person, the checkouts that erasures named in Cart-Options-Kept
 }
 
 // visited is what a visit left behind.
@@ -110,6 +116,7 @@ func (b *browser) email(who string) string { return b.name(who) + "@shop.example
 func (b *browser) step(v visit) {
 	b.history = append(b.history, v)
 	if v.then == "erased" {
+		b.eraseKeptOptions(v.who)
 		b.checkExport("ann")
 		b.checkExport("bob")
 		b.checkErasure(v.who)
@@ -235,6 +242,17 @@ func (b *browser) checkExport(who string) {
 	}
 }
 
+// eraseKeptOptions erases the options that a person's earlier erasures kept, from the checkouts that have been completed since.
+func (b *browser) eraseKeptOptions(who string) {
+	for _, id := range b.keptOptions[who] {
+		if isCompleted(b.checkout(id)) {
+			b.do("POST", "/v1/checkouts/"+id+"/erase?erase_options=true", "")
+		}
+	}
+}
+
+func isCompleted(checkout string) bool { return strings.Contains(checkout, `"state":"completed"`) }
+
 func (b *browser) checkErasure(who string) {
 	others := b.visitsOf(other(who))
 	before := make(map[string]string)
@@ -243,7 +261,9 @@ func (b *browser) checkErasure(who string) {
 	}
 	cartsBefore := b.stored(b.carts)
 	for _, path := range b.paths(who) {
-		b.do("DELETE", path+"erase_options=true", "")
+		if kept := b.do("DELETE", path+"erase_options=true", "").Header().Get("Cart-Options-Kept"); kept != "" {
+			b.keptOptions[who] = append(b.keptOptions[who], strings.Split(kept, ", ")...)
+		}
 	}
 	b.settle(b.carts)
 	cartsAfter := b.stored(b.carts)
@@ -279,9 +299,10 @@ func (b *browser) checkGone(v *visited, carts string) {
 		now := b.checkout(holder.checkout)
 		for _, text := range v.texts {
 			if strings.Contains(now, text) {
-				isOpenEngraving := strings.Contains(text, "engraving") && !strings.Contains(now, `"state":"completed"`)
+				isOpenEngraving := strings.Contains(text, "engraving") && !isCompleted(now)
+				wasNamed := slices.Contains(b.keptOptions[v.who], holder.checkout)
 				b.fail("remains", "a checkout has "+text, excuse{submitted, holder.who != v.who}, excuse{anonymous, !holder.hasEmail()},
-					excuse{openOptions, isOpenEngraving}, takenByLogin)
+					excuse{openOptions, isOpenEngraving && wasNamed}, takenByLogin)
 			}
 		}
 	}

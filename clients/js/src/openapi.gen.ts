@@ -3043,6 +3043,12 @@ export interface components {
          */
         CartLink: string;
         /**
+         * @description With `erase_options`, the IDs of the checkouts that keep their line options because they can still be completed,
+         *     separated by commas. Complete or cancel each, and then erase it by its ID. The header is absent if there are none.
+         *     After 25 IDs it ends with `...`; the erasure's log line lists all of the person's checkouts.
+         */
+        CartOptionsKept: string;
+        /**
          * @description The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated
          *     by commas. It is absent if there are none. After 100 IDs it ends with `...`; the export before the erasure lists all.
          */
@@ -5671,6 +5677,7 @@ export interface operations {
             204: {
                 headers: {
                     "Cart-Uncertain": components["headers"]["CartUncertain"];
+                    "Cart-Options-Kept": components["headers"]["CartOptionsKept"];
                     "Cart-Erasure": components["headers"]["CartErasure"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
@@ -5785,6 +5792,7 @@ export interface operations {
             204: {
                 headers: {
                     "Cart-Uncertain": components["headers"]["CartUncertain"];
+                    "Cart-Options-Kept": components["headers"]["CartOptionsKept"];
                     "Cart-Erasure": components["headers"]["CartErasure"];
                     "Cart-Durability": components["headers"]["CartDurability"];
                     RateLimit: components["headers"]["RateLimit"];

@@ -23,16 +23,28 @@ async function apiPrefix() {
 const maxRetries = 2;
 const retryDelay = 1000; // in ms
 
+/** @typedef {{ query?: Query | string[][], signal?: AbortSignal, key?: string }} Options */
+
 /**
- * Sends a request without a body, and returns the JSON of the response, if any. It retries after 503, so the request must
- * be idempotent.
+ * Is like {@link exchange}, but returns the JSON of the response, if any.
  * @param {string} method
  * @param {string} path
- * @param {{ query?: Query | string[][], signal?: AbortSignal, key?: string }} [options]
+ * @param {Options} [options]
  * @returns {Promise<any>}
+ */
+export async function request(method, path, options) {
+  const response = await exchange(method, path, options);
+  return response.status === 204 ? undefined : response.json();
+}
+
+/**
+ * Sends a request without a body, and returns the response. It retries after 503, so the request must be idempotent.
+ * @param {string} method
+ * @param {string} path
+ * @param {Options} [options]
  * @throws {Problem}
  */
-export async function request(method, path, { query, signal, key = session.peek()?.key } = {}) {
+export async function exchange(method, path, { query, signal, key = session.peek()?.key } = {}) {
   const url = new URL((await apiPrefix()) + path, location.origin);
   url.search = new URLSearchParams(query).toString();
   const headers = key ? { Authorization: `Bearer ${key}` } : undefined;
@@ -44,7 +56,7 @@ export async function request(method, path, { query, signal, key = session.peek(
   }
   if (response?.status === 401) throw new Problem('unauthorized', 'This key is unknown or has been revoked. Sign in with another one.', 401);
   if (!response?.ok) throw await problemOf(response);
-  return response.status === 204 ? undefined : response.json();
+  return response;
 }
 
 /** Reports whether an error is a response with one of the given statuses. */

@@ -3,7 +3,7 @@
 import { useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { capital, counted } from '../lib/format.js';
-import { request } from './api.js';
+import { exchange, request } from './api.js';
 import { Failure, useAction, useLoad } from './loading.js';
 import { checkoutStatus, Dialog, link, status, text, time } from './parts.js';
 import { refresh } from './route.js';
@@ -107,14 +107,21 @@ function ExportForm(/** @type {{ person: Person, data: PersonalData }} */ { pers
     <button class="solid" onClick=${download}>Download the export</button>`;
 }
 
+/** Names the checkouts whose line options an erasure has left. A search for the person no longer finds them. */
+function keptOptionsNotice(/** @type {Headers} */ headers) {
+  const ids = headers.get('Cart-Options-Kept');
+  if (!ids) return '';
+  return ` Unfinished checkouts keep their line options. Note these ids, and erase each once it is completed or canceled: ${ids}`;
+}
+
 function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { person, data }) {
   const options = useRef(/** @type {HTMLInputElement | null} */ (null));
   const { run, busy, error } = useAction(async () => {
     const query = { ...person.query };
     if (options.current?.checked) query.erase_options = 'true';
-    await request('DELETE', person.path, { query });
+    const { headers } = await exchange('DELETE', person.path, { query });
     const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';
-    refresh(`The ${person.kind} was erased${kept}. Remember to erase the copies in the shop’s other systems.`);
+    refresh(`The ${person.kind} was erased${kept}. Remember to erase the copies in the shop’s other systems.${keptOptionsNotice(headers)}`);
   });
   const isPaying = data.checkouts.some(({ payment }) => payment?.state === 'pending');
   return html`
