@@ -53,14 +53,19 @@ func guestSteps() (steps []visit) {
 	return steps
 }
 
+// rareHistories are those that a sample seldom includes.
+var rareHistories = [][]visit{
+	// A payment ends between two erasures.
+	{{"ann", "email+street", "pays"}, {"bob", "email+street", "leaves"}, {"ann", "", "erased"}, {"ann", "email", "orders"}},
+	// A line is being paid without an email, and is then in a checkout with one.
+	{{"ann", "street", "pays"}, {"ann", "email", "leaves"}, {"ann", "street", "pays"}, {"ann", "email", "opens"}},
+}
+
 func TestGuestHistories(t *testing.T) {
 	startsWithAnn := func(h []visit) bool { return h[0].who == "ann" && h[0].then != "erased" }
 	histories := enumerate(t, guestSteps(), startsWithAnn,
 		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 200), testutil.Size(20, 100))
-	// In this one, a payment ends between two erasures.
-	histories = append(histories, []visit{
-		{"ann", "email+street", "pays"}, {"bob", "email+street", "leaves"}, {"ann", "", "erased"}, {"ann", "email", "orders"},
-	})
+	histories = append(histories, rareHistories...)
 	onBothLedgers(t, func(t *testing.T, s *shop) {
 		needed := make(map[exception]bool)
 		for _, history := range histories {
@@ -175,6 +180,18 @@ func (b *browser) loggedIn(who, cart string) bool {
 // checkedOut reports whether a person opened a checkout with a text.
 func (b *browser) checkedOut(who, text string) bool {
 	return slices.ContainsFunc(b.visitsOf(who), func(v *visited) bool { return strings.Contains(v.offer, text) })
+}
+
+// checkedOutWithEmail is like checkedOut, for checkouts with an email, up to the person's first order with the text. If that
+// order has no email, it could as well be another guest's, whatever follows.
+func (b *browser) checkedOutWithEmail(who, text string) bool {
+	for _, v := range b.visitsOf(who) {
+		isOrder := v.then == "pays" || v.then == "orders"
+		if strings.Contains(v.offer, text) && (v.hasEmail() || isOrder) {
+			return v.hasEmail()
+		}
+	}
+	return false
 }
 
 // paths returns the routes that export and erase a person, up to their last query parameter.
@@ -308,8 +325,7 @@ func (b *browser) checkGone(v *visited, carts string) {
 	}
 	for _, text := range v.texts {
 		if strings.Contains(carts, text) {
-			withEmail := func(own *visited) bool { return own.hasEmail() && strings.Contains(own.offer, text) }
-			onlyWithoutEmail := b.checkedOut(v.who, text) && !slices.ContainsFunc(b.visitsOf(v.who), withEmail)
+			onlyWithoutEmail := b.checkedOut(v.who, text) && !b.checkedOutWithEmail(v.who, text)
 			wasLeft := v.checkout == "" && v != b.visits[len(b.visits)-1]
 			passedOn := b.checkedOut(other(v.who), text) || !b.checkedOut(v.who, text)
 			b.fail("remains", "a cart has "+text, excuse{anonymous, !v.hasEmail() || onlyWithoutEmail},
