@@ -80,6 +80,8 @@ func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS,
 		lock.WithTableLockTimeout(lockEvery, lockAttempts),
 		lock.WithTableLeaseDuration(lockLease),
 		lock.WithTableHeartbeatInterval(lockLease/4),
+		// goose would otherwise keep trying to unlock for a minute after ctx is done. The lease expires by itself.
+		lock.WithTableRetryPolicy(func(error) bool { return ctx.Err() == nil }),
 		lock.WithTableLogger(opts.Logger))
 	if err != nil {
 		return m, err
