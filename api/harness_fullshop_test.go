@@ -44,7 +44,7 @@ func openFullShop(t testing.TB, configure ...func(*Options, *cart.Options)) *ful
 	}
 	m.verifier = jwtauth.New(jwtauth.Provider{Issuer: "login", Audiences: []string{"cartd"}, Keys: new(jwtauth.KeySet)})
 	m.trust(edJWK, rsaJWK("rsa"))
-	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
+	sales := must(ledger.Open(t.Context(), emptyLedger.tempDir(t), sqlledger.Options{}))
 	t.Cleanup(func() { _ = sales.Close() })
 	began, key := time.Now(), &rules.CustomerKey{1}
 	m.shop = open(t, slices.Insert(configure, 0, withKeys, longTimeout, func(o *Options, co *cart.Options) {

@@ -41,7 +41,7 @@ func (s *shop) now() time.Time         { return s.began.Add(s.elapsed()) }
 func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	t.Helper()
 	s := &shop{t: t, began: time.Now(), passed: new(atomic.Int64)}
-	db, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
+	db, err := sqlite.Open(t.Context(), emptyStore.tempDir(t), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
