@@ -24,6 +24,7 @@ func TestLinks(t *testing.T) {
 // TestReleasedAlertLinks checks the runbook's anchors that the alert rules of earlier releases link to. Operators keep
 // their copy of those rules across upgrades.
 func TestReleasedAlertLinks(t *testing.T) {
+	targets := newLinkTargets(os.DirFS(repository))
 	for anchor := range strings.FieldsSeq(`
 		a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-file-cannot-be-reloaded a-file-is-no-good
 		a-handover-does-not-finish a-node-does-not-become-ready a-node-is-lost a-payment-stays-pending a-peer-lags
@@ -35,7 +36,7 @@ func TestReleasedAlertLinks(t *testing.T) {
 		the-database-refuses the-database-rejects-writes-or-logins the-database-was-emptied the-disk-is-full
 		the-ledger-is-lost the-peer-ports-refuse-something the-peer-ports-reject-traffic the-shops-endpoint-fails
 		two-regions-have-one-name webhooks-are-not-delivered writes-are-refused writes-are-rejected`) {
-		if target := "docs/operations.md#" + anchor; !exists(os.DirFS(repository), target) {
+		if target := "docs/operations.md#" + anchor; !targets.exists(target) {
 			t.Errorf("%s is gone; if its heading was renamed, keep it as <a id=%q></a>", target, anchor)
 		}
 	}
@@ -44,6 +45,7 @@ func TestReleasedAlertLinks(t *testing.T) {
 // TestReleasedMessageLinks checks the pages and sections that earlier releases name in their messages, help and deployment
 // files.
 func TestReleasedMessageLinks(t *testing.T) {
+	targets := newLinkTargets(os.DirFS(repository))
 	for _, target := range []string{
 		"docs/backup.md#moving-to-postgresql",
 		"docs/configuration.md",
@@ -52,7 +54,7 @@ func TestReleasedMessageLinks(t *testing.T) {
 		"docs/kubernetes.md#without-helm",
 		"docs/login.md",
 	} {
-		if !exists(os.DirFS(repository), target) {
+		if !targets.exists(target) {
 			t.Errorf("%s is gone, but a release refers to it", target)
 		}
 	}
@@ -100,6 +102,7 @@ var (
 
 func deadLinks(t *testing.T, files fs.FS) (dead []string) {
 	t.Helper()
+	targets := newLinkTargets(files)
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -114,7 +117,7 @@ func deadLinks(t *testing.T, files fs.FS) (dead []string) {
 			return err
 		}
 		for _, target := range slices.Concat(links(name, string(text)), mentions(string(text))) {
-			if !exists(files, target) {
+			if !targets.exists(target) {
 				dead = append(dead, name+": "+target)
 			}
 		}
@@ -158,14 +161,30 @@ func mentions(text string) (targets []string) {
 	return targets
 }
 
-func exists(files fs.FS, target string) bool {
+// linkTargets looks up files and their anchors. It parses each page only once.
+type linkTargets struct {
+	files   fs.FS
+	anchors map[string][]string // by page
+}
+
+func newLinkTargets(files fs.FS) linkTargets {
+	return linkTargets{files: files, anchors: make(map[string][]string)}
+}
+
+func (l linkTargets) exists(target string) bool {
 	name, anchor, _ := strings.Cut(target, "#")
 	if anchor == "" {
-		_, err := fs.Stat(files, name)
+		_, err := fs.Stat(l.files, name)
 		return err == nil
 	}
-	text, err := fs.ReadFile(files, name)
-	return err == nil && slices.Contains(anchors(string(text)), anchor)
+	if _, parsed := l.anchors[name]; !parsed {
+		text, err := fs.ReadFile(l.files, name)
+		if err != nil {
+			return false
+		}
+		l.anchors[name] = anchors(string(text))
+	}
+	return slices.Contains(l.anchors[name], anchor)
 }
 
 // anchors returns the HTML anchors of a Markdown page, and those that GitHub generates for its headings.
