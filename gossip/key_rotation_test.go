@@ -88,6 +88,7 @@ func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 // TestRotation rotates a key under load. The nodes must stay linked, each word must reach every node directly from its
 // author, and nothing may be rejected. Afterward the old key must be useless.
 func TestRotation(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
@@ -162,6 +163,7 @@ func TestRotation(t *testing.T) {
 // Removing a key immediately closes the links of peers that authenticated with it, and keeps those peers out. Other
 // links stay up.
 func TestRemovedKeyEndsItsLinks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	fresh := GenerateKey()
 	a := start(t, Options{Keys: ring(fresh, testKey), Member: replication.Member{Start: 1 << 63}})

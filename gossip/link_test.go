@@ -228,6 +228,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 
 // A thousand idle connections at each port do not keep a real peer out.
 func TestIdleConnectionFlood(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	before := heap()
 	const many = 1000

@@ -66,6 +66,7 @@ func bomb(size int) []byte {
 }
 
 func TestBadInputAtTheGossipPort(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	a := start(t, Options{Member: replication.Member{Zone: "a"}})
 	b := start(t, Options{Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })

@@ -365,6 +365,7 @@ func TestBridgeResigns(t *testing.T) {
 
 // Partitioned regions report each other as unreachable, and link again after the partition heals.
 func TestRegionsThatWereSplit(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
@@ -426,6 +427,7 @@ func TestForeignNodesDoNotJoinWAN(t *testing.T) {
 
 // SetKeys also replaces the keys of the WAN pool.
 func TestKeysOfRegionsAreReplaced(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us")

@@ -7,6 +7,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/testutil"
 )
 
 // newRegionOnSQLite returns a region that has a real ledger with webhooks, which nobody sends.
@@ -25,6 +26,7 @@ func newRegionOnSQLite(t *testing.T, queue *erasureQueue) (*region, *sqlledger.L
 func (r *region) hasEmail(id checkout.ID) bool { return must(r.Get(r.ctx, id, backEnd)).Email != nil }
 
 func TestShoppersDeletionKeepsTheOrderUntilTheShopHasIt(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	for name, c := range map[string]struct {
 		queue    *erasureQueue
 		erasedIn time.Duration

@@ -19,6 +19,7 @@ import (
 // TestModelOfHolds explores every order of the requests of a few buyers who want the same key, on the production Service and
 // the SQLite ledger. After each request, the response and the key's usage must be those of a model of the rule.
 func TestModelOfHolds(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	buyers := testutil.Size(2, len(demands))
 	ledger := must(sqlite.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
 	t.Cleanup(func() { must(0, ledger.Close()) })

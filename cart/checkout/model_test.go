@@ -26,7 +26,7 @@ import (
 // state, every checkout with a pending attempt must be able to complete. With a second line, a checkout may also select
 // either line.
 //
-//	go test ./cart/checkout -run Model -v -model '2 as 2 0 2'
+//	go test -tags e2e ./cart/checkout -run Model -v -model '2 as 2 0 2'
 var model = flag.String("model", "", "bounds of TestModel: writes, their kinds (add, set, remove, keyed add, add to a second line: asrkb), checkouts, logins, and optionally payment attempts")
 
 type bounds struct {
@@ -45,6 +45,7 @@ func (b bounds) selections() []string {
 }
 
 func TestModel(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	all := []string{"1 ask 2 1", "2 asrk 2 0", "1 a 2 1 1"}
 	if *model != "" {
 		all = []string{*model}
@@ -55,6 +56,7 @@ func TestModel(t *testing.T) {
 }
 
 func TestModelOfSelections(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	if testutil.Race {
 		checkModel(t, "2 ab 1 0")
 		return

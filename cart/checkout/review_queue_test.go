@@ -9,6 +9,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // erasureQueue is the erasure queue of a database. Its other queues are always empty.
@@ -139,6 +140,7 @@ func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
 
 // The purge that follows a sweep deletes the only link from a customer to a guest's order.
 func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	r := newQueuingRegion(t)
 	w, ada := r.w, customer("ada")
 	h := r.guest(add("A", 1), giveEmail)

@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.LimitChecks(testutil.InDefaultTier(2, testutil.UnderRace(3, 10))) // one history takes almost a second
+	testutil.LimitChecks(testutil.UnderRace(3, 10)) // one history takes almost a second
 	pgtest.RaiseParallelism()
 	pgtest.AnnounceSkip("cart/postgres")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
@@ -31,6 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestContract(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	// All histories of a test share one schema, including the carts of earlier histories. Migrating a new schema for
 	// each would take longer than the rest of the test.

@@ -128,6 +128,7 @@ func TestLimits(t *testing.T) {
 		c.want("A=2 C=1")
 	})
 	t.Run("lifetime lines", func(t *testing.T) { // a low line limit does not lower the lifetime limit
+		testutil.SkipUnlessLong(t)
 		c := create(t, small)
 		for i := range lifetimeLinesFactor * minLineBudget / (MaxOperations / 2) {
 			var steps []Command

@@ -16,7 +16,8 @@ import (
 // logins, sales and a merge of the customers. Only one twin drops removed lines and compacts. Shoppers must see the same
 // in both.
 func TestCompactionIsInvisible(t *testing.T) {
-	for _, seed := range testutil.Seeds(t, testutil.Size(testutil.InDefaultTier(1, 4), 30)) {
+	testutil.SkipUnlessLong(t)
+	for _, seed := range testutil.Seeds(t, testutil.Size(4, 30)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { playTwins(t, seed) })
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"regexp"
 	"testing"
+
+	"cartd/internal/testutil"
 )
 
 func TestCalibrate(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	var out bytes.Buffer
 	if code := run(t.Context(), []string{"calibrate", "--duration", "300ms", "-c", "4"}, &out, &out); code != exitOK {
 		t.Fatalf("exit code %d: %s", code, &out)

@@ -9,10 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/fakecart"
 )
 
 func TestFindMaxCommand(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	shop, url := startRecordingServer(t)
 	path := filepath.Join(t.TempDir(), "found.json")
 	find := func(more ...string) (code int, printed string) {

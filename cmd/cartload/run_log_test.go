@@ -17,10 +17,12 @@ import (
 
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil"
 )
 
 // Each log format must match the timeline in the run's result.
 func TestLogs(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	base := filepath.Join(t.TempDir(), "load")
 	args := append(asTwoTargets(url), "--verify", "--carts", "10", "--duration", "2500ms")

@@ -20,6 +20,7 @@ import (
 	"cartd/api"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/fakecart"
 )
 
@@ -160,6 +161,7 @@ func TestSameSeedSameRequests(t *testing.T) {
 }
 
 func TestShoppersFollowWeightsAndRoaming(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	for _, roaming := range []bool{false, true} {
 		var shops []*recordingServer
 		var args []string

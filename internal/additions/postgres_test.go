@@ -215,6 +215,7 @@ func TestDroppedObjectsComeBack(t *testing.T) {
 const fillCarts = "INSERT INTO carts (id, revision, state, checksum, version) SELECT int4send(i), 0, '', 0, 0 FROM generate_series(1, 2001) AS i"
 
 func TestBlockedAdditionDoesNotStopTheOthers(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	d := create(t, pgtest.New(t))
 	d.exec(fillCarts)
@@ -237,6 +238,7 @@ func TestBlockedAdditionDoesNotStopTheOthers(t *testing.T) {
 }
 
 func TestAnotherInstallationInTheSearchPath(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	other := create(t, pgtest.New(t))
 	other.check(other.apply(additions.Quick))

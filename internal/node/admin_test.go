@@ -6,11 +6,14 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // TestProfiles checks that a profile may take longer than the server's timeouts, and that the command line is not
 // served.
 func TestProfiles(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	server := httptest.NewUnstartedServer(pprofHandler())
 	server.Config.ReadTimeout, server.Config.WriteTimeout = 1500*time.Millisecond, 1500*time.Millisecond

@@ -7,6 +7,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -36,6 +37,7 @@ func storedCustomerKey(t *testing.T, db *postgres.Store) []byte {
 }
 
 func TestRecoveryIncludesTheCustomerKey(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	n, db := startOnDatabase(t)
 	key := storedCustomerKey(t, db)
@@ -63,6 +65,7 @@ func TestRecoveryIncludesTheCustomerKey(t *testing.T) {
 }
 
 func TestStopSavesTheCustomerKey(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	n, db := startOnDatabase(t)
 	key := storedCustomerKey(t, db)

@@ -14,10 +14,12 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/jwtauth"
 	"cartd/internal/ops/status"
+	"cartd/internal/testutil"
 	"cartd/internal/webhook"
 )
 
 func TestSettingsThatDifferAreNoted(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	seed := mustStart(t, regionConfig(t, ""))
 	c := peerConfig(t, seed, "")

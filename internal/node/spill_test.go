@@ -14,6 +14,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 )
@@ -21,6 +22,7 @@ import (
 // TestPruneRemovesErasedCartFromSpill checks that pruning during a database outage replaces an erased cart with its
 // tombstone, and keeps the other cart.
 func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := regionConfig(t, "postgres://cartd@/cartd?host="+dir)

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/store"
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -37,6 +38,7 @@ func TestStandaloneNodeContinuesChangeLog(t *testing.T) {
 }
 
 func TestStandaloneNodeWithFullIndexKeepsNoLog(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	c := standaloneConfig(t)
 	c.DatabaseURL, c.FullIndex = pgtest.New(t), true

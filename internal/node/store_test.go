@@ -78,6 +78,7 @@ func TestURLFilesAreReread(t *testing.T) {
 // TestOldStoreIsRetired checks that a node on PostgreSQL marks the SQLite store in its directory, unless another node
 // uses it.
 func TestOldStoreIsRetired(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	c := standaloneConfig(t)

@@ -89,6 +89,7 @@ func namesIn(text string, pattern *regexp.Regexp) (names []string) {
 
 // TestDashboardMetrics checks that the queries use only metrics and labels that a running node exports.
 func TestDashboardMetrics(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
 	in := func(region string, more ...string) []string {
@@ -125,6 +126,7 @@ func TestDashboardMetrics(t *testing.T) {
 
 // TestDatabaseSize checks that a node without a data directory reports the size of its tables, but no disk usage.
 func TestDatabaseSize(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	m := harness.StartMember(t, strings.TrimSpace(harness.Keygen(t)), nil, "--database-url", pgtest.New(t), "--drain-time", "0s")
 	harness.Await(t, "the store size is exported", func() bool { return strings.Contains(m.Get("/metrics"), "\ncartd_store_size_bytes ") })

@@ -99,7 +99,7 @@ func TestFaultsFitTheSources(t *testing.T) { plantCheckoutFaults(t) }
 
 func TestPlantedFaults(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
-	binary := plantCheckoutFaults(t).BuildTest("cart/checkout")
+	binary := plantCheckoutFaults(t).BuildTest("cart/checkout", "e2e")
 	expectFound(t, binary, "TestSimulation", checkoutFaults)
 	expectFound(t, binary, "TestPriceSimulation", priceFaults)
 	expectFound(t, binary, "TestSelectionSimulation", selectionFaults)
@@ -111,7 +111,7 @@ func TestPlantedFaults(t *testing.T) {
 func expectFoundByModel(t *testing.T, binary, test string, faults []fault) {
 	for _, f := range faults {
 		run := exec.Command(binary, "-test.run=^"+test+"$")
-		run.Env = append(os.Environ(), "FAULT="+f.name)
+		run.Env = append(os.Environ(), "TEST_SIZE=small", "FAULT="+f.name)
 		if out, _ := run.CombinedOutput(); !strings.Contains(string(out), ": "+f.foundBy+": ") {
 			t.Errorf("%s: not found by %s:\n%s", f.name, f.foundBy, out)
 		}
@@ -127,7 +127,7 @@ func expectFound(t *testing.T, binary, test string, faults []fault) {
 		skipped := []string{"0"}
 		for {
 			run := exec.Command(binary, "-test.run=^"+test+"$", "-test.skip=^"+test+"$/^("+strings.Join(skipped, "|")+")$", "-seeds=3000")
-			run.Env = append(os.Environ(), "FAULT="+f.name)
+			run.Env = append(os.Environ(), "TEST_SIZE=small", "FAULT="+f.name)
 			out, err := run.CombinedOutput()
 			found := failure.FindStringSubmatch(string(out))
 			if found != nil && strings.HasPrefix(found[2], f.foundBy+": ") {

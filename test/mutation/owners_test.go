@@ -32,7 +32,7 @@ func TestOwnerFaultsFitTheSources(t *testing.T) { plantOwnerFaults(t) }
 
 func TestPlantedOwnerFaults(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
-	binary := plantOwnerFaults(t).BuildTest("test/owners")
-	expectFoundByModel(t, binary, "TestGuestHistories", guestFaults)
-	expectFoundByModel(t, binary, "TestCustomerHistories", customerFaults)
+	binary := plantOwnerFaults(t).BuildTest("test/owners", "e2e")
+	expectFoundByModel(t, binary, "TestGuestHistories/SQLite", guestFaults)
+	expectFoundByModel(t, binary, "TestCustomerHistories/SQLite", customerFaults)
 }

@@ -46,6 +46,7 @@ var expiring = [][]string{
 }
 
 func TestCustomerHistories(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	histories := enumerate(t, customerSteps, possibleForCustomers,
 		0, math.MaxInt, testutil.Size(15, math.MaxInt), testutil.Size(10, 50), testutil.Size(5, 20), testutil.Size(5, 20))
 	onBothLedgers(t, func(t *testing.T, s *shop) {

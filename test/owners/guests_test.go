@@ -62,6 +62,7 @@ var rareHistories = [][]visit{
 }
 
 func TestGuestHistories(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	startsWithAnn := func(h []visit) bool { return h[0].who == "ann" && h[0].then != "erased" }
 	histories := enumerate(t, guestSteps(), startsWithAnn,
 		math.MaxInt, testutil.Size(100, math.MaxInt), testutil.Size(40, 200), testutil.Size(20, 100))

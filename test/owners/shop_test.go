@@ -50,7 +50,6 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *shop)) {
 		test(t, openShop(t, must(fileledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))))
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {
-		testutil.SkipUnlessLong(t)
 		test(t, openShop(t, must(postgres.Open(t.Context(), pgtest.New(t), postgres.Options{}))))
 	})
 }

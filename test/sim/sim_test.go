@@ -46,6 +46,7 @@ func TestLargeRegion(t *testing.T) {
 // Some run must replace a crashed process while a survivor is still the only holder of a write. That is too rare to
 // expect in any 200 seeds, so this test searches for it.
 func TestSomeRunHasAReplacement(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Setenv("FAULT", "restart all")
 	t.Setenv("REGIONS", "1")
 	const first = 61 // earlier seeds have no such replacement

@@ -630,6 +630,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 
 // An attempt at a stopped node is reported as a refused connection and has no effect. Another node takes over.
 func TestRefusedConnection(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	f.nodes[1].Close()

@@ -111,6 +111,7 @@ func TestLost(t *testing.T) {
 
 // An erased cart is not reported as missing, even if the response to the erasure was lost.
 func TestErased(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
 		w.change(func() { w.DropEraseResponses = true })
 		rate, reads := 300.0, testutil.Size(0, 0.5)

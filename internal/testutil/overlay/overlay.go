@@ -93,11 +93,11 @@ func (o *Overlay) Build(dir, binary string) {
 	o.run(dir, "build", "-o", binary)
 }
 
-// BuildTest builds the tests of the package in dir and returns the path of the binary.
-func (o *Overlay) BuildTest(dir string) string {
+// BuildTest builds the tests of the package in dir with the given build tags, and returns the path of the binary.
+func (o *Overlay) BuildTest(dir string, tags ...string) string {
 	o.tb.Helper()
 	binary := filepath.Join(o.tb.TempDir(), "overlay.test")
-	o.run(dir, "test", "-c", "-vet=off", "-o", binary)
+	o.run(dir, "test", "-c", "-vet=off", "-tags="+strings.Join(tags, ","), "-o", binary)
 	return binary
 }
 
