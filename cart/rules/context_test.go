@@ -113,6 +113,8 @@ func FuzzParseContext(f *testing.F) {
 	v.Read(id, s, DefaultLimits)
 	text := string(v.AppendContext(nil))
 	f.Add(text)
+	f.Add(string(v.AppendDatedContext(nil, DefaultContextSize)))
+	f.Add("AwMDAwMDA0FBQQ0KQUFBQUkQQUFBQUFBQUFFS3dDAAAAAAAAAAAAuPuXeQ") // dated, with checkpoints
 	f.Add(text[:len(text)-1])
 	f.Add(encodeContext(id, []byte{1, 0}))
 	f.Add(text[:10] + "\r\n" + text[10:])
@@ -130,9 +132,14 @@ func FuzzParseContext(f *testing.F) {
 					t.Fatalf("%v is not a version vector", x.vv)
 				}
 			}
-			raw := appendVV([]byte{wholeVector}, x.vv)
-			if NamesCheckpoints(text) {
+			var raw []byte
+			switch {
+			case IsDated(text):
+				raw = x.append(binary.LittleEndian.AppendUint32([]byte{dated}, x.expires))
+			case NamesCheckpoints(text):
 				raw = x.append([]byte{byCheckpoint})
+			default:
+				raw = appendVV([]byte{wholeVector}, x.vv)
 			}
 			raw = binary.LittleEndian.AppendUint64(raw, x.shown)
 			raw = binary.LittleEndian.AppendUint32(raw, bindingChecksum(id, raw))
