@@ -37,8 +37,8 @@ func BenchmarkNodes(b *testing.B) {
 // measureRegion lets a region of this build and one of release 0.4.0 take turns.
 func measureRegion(b *testing.B, size int, res *results) {
 	program, _ := harness.Build(b)
-	current := startRegion(b, program, size)
-	previous := startRegion(b, released.Fourth.Program(b), size)
+	current := startRegion(b, "this build", program, size)
+	previous := startRegion(b, "release 0.4.0", released.Fourth.Program(b), size)
 	current.run("roaming") // the warm-up
 	previous.run("roaming")
 
@@ -81,11 +81,12 @@ func measureRegion(b *testing.B, size int, res *results) {
 // zonedRegion is a region in three zones.
 type zonedRegion struct {
 	b     *testing.B
+	name  string
 	nodes []*harness.Process
 }
 
-func startRegion(b *testing.B, program string, size int) zonedRegion {
-	r := zonedRegion{b: b}
+func startRegion(b *testing.B, name, program string, size int) zonedRegion {
+	r := zonedRegion{b: b, name: name}
 	c := harness.NewCluster(b, 0, pgtest.Start(b, "max_connections=300").URL)
 	for i := range size {
 		c.Args = []string{"--zone", "zone-" + strconv.Itoa(i%3), "--audit-rate", "0"}
@@ -123,7 +124,7 @@ func (r zonedRegion) runAt(shoppers string, urls ...string) regionCost {
 	}
 	cpuBefore, forwardedBefore := r.counters()
 	if out, err := exec.Command(cartload, append(args, urls...)...).CombinedOutput(); err != nil {
-		r.b.Fatalf("cartload: %v\n%s", err, out)
+		r.b.Fatalf("cartload with %s shoppers on %s: %v\n%s", shoppers, r.name, err, out)
 	}
 	awaitSaved(r.nodes)
 	cpu, forwarded := r.counters()
