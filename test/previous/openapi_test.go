@@ -40,7 +40,8 @@ var alwaysBreaking = []string{
 // breakingChanges compares two OpenAPI documents with the oasdiff that .ci/oasdiff/go.mod pins.
 func breakingChanges(t *testing.T, before, after string) (differences []string) {
 	t.Helper()
-	out := run(t, testutil.Path(".ci", "oasdiff"), "go", "tool", "oasdiff", "changelog",
+	// Unlike go tool, go run uses GOFLAGS, and so shares the compiled standard library with the other builds.
+	out := run(t, testutil.Path(".ci", "oasdiff"), "go", "run", "github.com/oasdiff/oasdiff", "changelog",
 		"--format=json", "--flatten-allof", "--allow-external-refs=false",
 		filetest.New(t, exposeSchemas(t, before)), filetest.New(t, exposeSchemas(t, after)))
 	var changelog []struct {
