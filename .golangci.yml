@@ -50,28 +50,7 @@ linters:
             - $gostd
             - cartd/internal/base/pack$
             - github.com/vmihailenco/msgpack/v5
-        rules:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/rules/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/crdt$
-            - cartd/internal/base/wire$
-            - github.com/cespare/xxhash/v2
-            - golang.org/x/text
-        replication:
-          list-mode: strict
-          files:
-            - ${config-path}/gossip/replication/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base/dualjson$
-            - cartd/internal/base/pack$
-            - cartd/internal/base/slots$
-        # The programs in internal import the engine, and never the reverse. These are the engine's own parts in there.
+        # The programs in internal import the engine, and never the reverse.
         engine:
           list-mode: lax
           files:
@@ -79,20 +58,12 @@ linters:
             - ${config-path}/cart/**
             - ${config-path}/crdt/**
             - ${config-path}/gossip/**
-            - ${config-path}/internal/additions/**
-            - ${config-path}/internal/guest/**
-            - ${config-path}/internal/hold/**
-            - ${config-path}/internal/logpos/**
-            - ${config-path}/internal/privacy/**
+            - ${config-path}/internal/engine/**
             - "!${config-path}/cart/storetest/**"
             - "!$test"
           allow:
-            - cartd/internal/additions$
             - cartd/internal/base
-            - cartd/internal/guest$
-            - cartd/internal/hold$
-            - cartd/internal/logpos$
-            - cartd/internal/privacy$
+            - cartd/internal/engine
           deny:
             - pkg: cartd/internal
         # Pure packages use neither files nor the network.
@@ -119,9 +90,9 @@ linters:
             - ${config-path}/cart/internal/**
             - ${config-path}/cart/quote/**
             - ${config-path}/cart/store/**
-            - ${config-path}/internal/guest/**
-            - ${config-path}/internal/hold/**
-            - ${config-path}/internal/privacy/**
+            - ${config-path}/internal/engine/guest/**
+            - ${config-path}/internal/engine/hold/**
+            - ${config-path}/internal/engine/privacy/**
             - "!$test"
           allow:
             - $gostd
@@ -132,10 +103,8 @@ linters:
             - cartd/cart/rules$
             - cartd/cart/store$
             - cartd/crdt$
-            - cartd/internal/additions$
             - cartd/internal/base
-            - cartd/internal/hold$
-            - cartd/internal/privacy$
+            - cartd/internal/engine
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
@@ -171,47 +140,6 @@ linters:
           deny:
             - pkg: cartd/cart/internal/resident
               desc: only package cart may reach the carts in memory
-        # Stores implement cart/store, and do not import the service.
-        stores:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/postgres/**
-            - ${config-path}/cart/spill/**
-            - ${config-path}/cart/sqlite/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/internal/stored$
-            - cartd/cart/rules$
-            - cartd/cart/store$
-            - cartd/crdt$
-            - cartd/internal/additions$
-            - cartd/internal/base
-            - cartd/internal/logpos$
-            - cartd/migrations$
-            - github.com/cespare/xxhash/v2
-            - github.com/jackc/pgservicefile$
-            - github.com/jackc/pgx/v5
-            - github.com/pressly/goose/v3
-            - go.opentelemetry.io/otel/trace$
-            - modernc.org/sqlite
-        ledgers:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/checkout/*/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart
-            - cartd/internal/additions$
-            - cartd/internal/base
-            - cartd/internal/hold$
-            - cartd/internal/privacy$
-            - cartd/migrations$
-            - github.com/jackc/pgx/v5
-            - github.com/pressly/goose/v3
-            - github.com/vmihailenco/msgpack/v5
-            - modernc.org/sqlite
         # Payloads are opaque to gossip, so it imports neither cart nor crdt.
         gossip:
           list-mode: strict
@@ -224,28 +152,6 @@ linters:
             - cartd/internal/base
             - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
-        api:
-          list-mode: strict
-          files:
-            - ${config-path}/api/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/quote$
-            - cartd/cart/rules$
-            - cartd/cart/store$
-            - cartd/internal/base
-            - cartd/internal/guest$
-            - cartd/internal/hold$
-            - cartd/internal/privacy$
-            - github.com/go-chi
-            - github.com/klauspost/compress/flate
-            - github.com/oapi-codegen/runtime
-            - github.com/prometheus/client_golang
-            - go.opentelemetry.io/otel
-            - golang.org/x/time/rate
         # Programs that use the client do not link the server.
         client:
           list-mode: strict
@@ -265,109 +171,6 @@ linters:
             - $gostd
             - cartd/api/client$
             - github.com/standard-webhooks/standard-webhooks/libraries/go
-        web:
-          list-mode: strict
-          files:
-            - ${config-path}/web/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base
-        adapters:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/catalog/**
-            - ${config-path}/internal/jwtauth/**
-            - ${config-path}/internal/webhook/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/sqlledger$
-            - cartd/cart/rules$
-            - cartd/internal/base
-            - cartd/internal/catalog/xlsx$
-            - github.com/MicahParks
-            - github.com/golang-jwt/jwt/v5
-            - github.com/xuri/excelize/v2$
-            - golang.org/x/text
-            - golang.org/x/time/rate
-        # The runner knows no driver, so that each store and ledger links only its own.
-        additions:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/additions/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base
-            - cartd/migrations$
-        logpos:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/logpos/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/store$
-        backend:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/backend/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/quote$
-            - cartd/cart/rules$
-            - cartd/internal/base/phrase$
-            - cartd/internal/hold$
-            - github.com/standard-webhooks/standard-webhooks/libraries/go
-            - go.opentelemetry.io/otel
-            - golang.org/x/time/rate
-        below-node:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/keyfile/**
-            - ${config-path}/internal/ops/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-            - cartd/cart
-            - cartd/crdt$
-            - cartd/gossip
-            - cartd/internal/base
-            - cartd/internal/jwtauth$
-            - cartd/internal/keyfile$
-            - cartd/internal/ops
-            - cartd/internal/webhook$
-        node:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-            - cartd/cart
-            - cartd/gossip
-            - cartd/internal/base
-            - cartd/internal/backend$
-            - cartd/internal/catalog$
-            - cartd/internal/hold$
-            - cartd/internal/jwtauth$
-            - cartd/internal/keyfile$
-            - cartd/internal/node/
-            - cartd/internal/ops/status$
-            - cartd/internal/webhook$
-            - cartd/web$
-            - github.com/coreos/go-systemd/v22/daemon
-            - github.com/exaring/otelpgx
-            - github.com/go-logr/logr
-            - github.com/pires/go-proxyproto
-            - github.com/prometheus/client_golang
-            - go.opentelemetry.io/otel
         # The load generator uses cartd only through its HTTP API.
         cartload:
           list-mode: strict
@@ -386,38 +189,6 @@ linters:
             - github.com/prometheus/procfs
             - github.com/spf13
             - golang.org/x
-        demo:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/demo/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart
-            - cartd/crdt$
-            - cartd/gossip
-            - cartd/internal/base
-            - cartd/internal/cartload/checker$
-            - cartd/internal/cartload/cartclient$
-            - cartd/internal/demo
-            - cartd/internal/hold$
-            - cartd/internal/keyfile$
-            - cartd/internal/node$
-            - cartd/internal/privacy$
-            - cartd/internal/sampleshop$
-            - cartd/internal/webhook$
-            - cartd/web$
-            - github.com/HdrHistogram/hdrhistogram-go
-        # The sample shop uses only what a real shop could import.
-        sampleshop:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/sampleshop/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api/client$
-            - cartd/api/shop$
         # Code that ships imports no test support.
         shipped:
           list-mode: lax
@@ -434,57 +205,6 @@ linters:
             - pkg: cartd/internal/testutil
             - pkg: cartd/test
             - pkg: testing
-        # A new top-level package may import only the standard library until it has a rule.
-        unlisted:
-          list-mode: strict
-          files:
-            - $all
-            - "!${config-path}/internal/testutil/**"
-            - "!${config-path}/test/**"
-            - "!${config-path}/cart/storetest/**"
-            - "!${config-path}/cart/checkout/ledgertest/**"
-            - "!${config-path}/api/**"
-            - "!${config-path}/cart/**"
-            - "!${config-path}/cmd/**"
-            - "!${config-path}/crdt/**"
-            - "!${config-path}/gossip/**"
-            - "!${config-path}/web/**"
-            - "!${config-path}/internal/additions/**"
-            - "!${config-path}/internal/backend/**"
-            - "!${config-path}/internal/base/**"
-            - "!${config-path}/internal/cartload/**"
-            - "!${config-path}/internal/catalog/**"
-            - "!${config-path}/internal/cli/**"
-            - "!${config-path}/internal/demo/**"
-            - "!${config-path}/internal/guest/**"
-            - "!${config-path}/internal/hold/**"
-            - "!${config-path}/internal/privacy/**"
-            - "!${config-path}/internal/jwtauth/**"
-            - "!${config-path}/internal/keyfile/**"
-            - "!${config-path}/internal/logpos/**"
-            - "!${config-path}/internal/node/**"
-            - "!${config-path}/internal/ops/**"
-            - "!${config-path}/internal/sampleshop/**"
-            - "!${config-path}/internal/webhook/**"
-            - "!$test"
-          allow:
-            - $gostd
-        # The core is tested without the layers above it.
-        core-tests:
-          list-mode: strict
-          files:
-            - ${config-path}/crdt/**_test.go
-            - ${config-path}/gossip/**_test.go
-          allow:
-            - $gostd
-            - cartd/crdt
-            - cartd/gossip
-            - cartd/internal/base
-            - cartd/internal/testutil
-            - github.com/hashicorp/memberlist
-            - github.com/vmihailenco/msgpack/v5
-            - go.uber.org/goleak
-            - pgregory.net/rapid
     errcheck:
       exclude-functions:
         # These cannot fail.

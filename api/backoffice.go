@@ -10,7 +10,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // officeDeadline returns the context for a back office request. These requests touch many carts, so they get three

@@ -12,7 +12,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 func TestMergeCustomer(t *testing.T) {

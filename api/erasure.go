@@ -14,7 +14,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 const (

@@ -3,8 +3,8 @@ package api
 import (
 	"net/http"
 
-	"cartd/internal/guest"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/guest"
+	"cartd/internal/engine/privacy"
 )
 
 func (s *Server) guests() guest.Service {

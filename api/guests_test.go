@@ -14,7 +14,7 @@ import (
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 const zoe = guestsRoute + "?email=ZOE@shop.example"

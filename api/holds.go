@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // getHoldUsage returns how much of a key is sold and pending.

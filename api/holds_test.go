@@ -12,7 +12,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // limit replaces the catalog with one that sells at most the given units of A, for 100 each.

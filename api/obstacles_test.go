@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // wantObstacles checks the codes of a cart's obstacles, and that asking for them leaves the cart as it was.

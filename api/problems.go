@@ -10,7 +10,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // problem is an RFC 9457 error response. It implements error, so any function that detects a problem can return it to

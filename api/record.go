@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // action names an operation that is recorded in the log, so that a shop can show who did it and with what result.

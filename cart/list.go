@@ -15,7 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // Stage is the lifecycle stage of a cart.

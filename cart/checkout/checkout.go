@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // The lifetimes of checkouts and related data.

@@ -9,7 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // OfCustomer returns all checkouts of a customer, oldest first, including those of the guest carts and customer ids that

@@ -36,7 +36,7 @@
 // # Holds
 //
 // A checkout may have holds, which limit what the sales of all carts together use up, such as a product's stock. An
-// attempt starts only if they fit, and keeps them for as long as its reservation. Package cartd/internal/hold has the
+// attempt starts only if they fit, and keeps them for as long as its reservation. Package cartd/internal/engine/hold has the
 // rule.
 //
 // # Errors

@@ -7,7 +7,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Ledger is the database that stores checkouts and decides between competing sales. Each method makes its changes in

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger, so it

@@ -12,7 +12,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // PendingPayments returns the checkouts whose pending payments keep a new one for the cart id from starting. They belong to

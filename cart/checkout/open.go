@@ -9,7 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.

@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // This file loads the facts from which package privacy decides whose data a cart or checkout is.

@@ -9,7 +9,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // PreconditionRequired is the reason for rejecting an [OpenRequest] that needs a QuoteID or an ExpectedTotal.

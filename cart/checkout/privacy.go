@@ -6,7 +6,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // Privacy returns the operations that export and erase a person's data. They do not check access.

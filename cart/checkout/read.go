@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // Get returns a checkout, or [ErrNotFound] if it does not exist or the caller may not access it. A back end that acts

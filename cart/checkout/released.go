@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/hold"
+	"cartd/internal/engine/privacy"
 )
 
 // Released interfaces gain no methods, so later ones are optional. The ledgers and the cart service of this module have them

@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // The fields that row format 1 has no place for follow its value in Row.Goods and Row.Personal, as an extension: a

@@ -11,7 +11,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 func example() *Checkout {

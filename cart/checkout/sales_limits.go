@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // ProductUsages returns the usage of those SKUs that the ledger has ever counted.

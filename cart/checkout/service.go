@@ -12,8 +12,8 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/hold"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/hold"
+	"cartd/internal/engine/privacy"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.

@@ -14,7 +14,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/logpos"
+	"cartd/internal/engine/logpos"
 )
 
 // selectLog reads everything that a page needs in one snapshot. $1 holds the first unseen id of each known epoch, $2 the

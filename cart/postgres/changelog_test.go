@@ -13,7 +13,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/logpos"
+	"cartd/internal/engine/logpos"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )

@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/logpos"
+	"cartd/internal/engine/logpos"
 )
 
 // logMode says whether commits write the change log.

@@ -10,8 +10,8 @@ import (
 
 	"cartd/cart/internal/stored"
 	"cartd/cart/store"
-	"cartd/internal/additions"
 	"cartd/internal/base/retry"
+	"cartd/internal/engine/additions"
 )
 
 // extend makes the missing additions to the schema. It returns the error of an essential one, and logs the first of a series

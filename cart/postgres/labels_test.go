@@ -12,7 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )

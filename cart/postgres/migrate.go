@@ -13,7 +13,7 @@ import (
 	"github.com/pressly/goose/v3/database"
 	"github.com/pressly/goose/v3/lock"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/migrations"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 )
 
 const (

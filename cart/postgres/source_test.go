@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 )

@@ -15,7 +15,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Products returns the catalog's terms for valid, canonical SKUs. It asks the shop at most once.

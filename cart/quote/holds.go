@@ -2,7 +2,7 @@ package quote
 
 import (
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // allHolds returns a hold for each line whose SKU has a sales limit, followed by the shop's own holds.

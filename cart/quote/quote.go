@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Quote holds the total of a cart, the amounts that lead to it, and anything that the shopper should know. Amounts are

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Response is the shop's part of a quote.

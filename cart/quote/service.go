@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] needs.

@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // decodeQuote decodes the quote endpoint's response for the cart v. Any fault makes the whole response invalid, because

@@ -22,7 +22,7 @@ import (
 	"cartd/internal/backend"
 	"cartd/internal/base/program"
 	"cartd/internal/catalog"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 )

@@ -12,7 +12,7 @@ import (
 
 	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/postgres"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 )
 
 func migrateCommand(environ []string) *cobra.Command {

@@ -7,8 +7,8 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/hold"
+	"cartd/internal/engine/privacy"
 )
 
 var errCutOff = errors.New("the region is cut off from the ledger")

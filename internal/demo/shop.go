@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"cartd/internal/base/retry"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/node"
 	"cartd/internal/sampleshop"
 	"cartd/internal/webhook"

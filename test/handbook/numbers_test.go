@@ -215,9 +215,9 @@ func TestRunbookRareMessages(t *testing.T) {
 			"sslmode does not verify the database server", "the database password was sent in plain text",
 			"the cart tables are missing", "… connection pooler …",
 		},
-		"internal/additions": {"this role may not add"},
-		"cart/sqlite":        {"cannot read …; the file contains acknowledged changes", "in the journal table: …"},
-		"api":                {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
+		"internal/engine/additions": {"this role may not add"},
+		"cart/sqlite":               {"cannot read …; the file contains acknowledged changes", "in the journal table: …"},
+		"api":                       {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
 	} {
 		literals := code.literals(folder)
 		for _, message := range messages {

@@ -11,7 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/logpos"
+	"cartd/internal/engine/logpos"
 )
 
 // logStore adds a change log to a store. Like the PostgreSQL store, it leaves positions and trimming to package logpos.

@@ -7,7 +7,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/logpos"
+	"cartd/internal/engine/logpos"
 )
 
 // records is what a database keeps beside its carts. Its slices and maps are replaced instead of modified, so a copy is

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/additions"
 	"cartd/internal/base/retry"
+	"cartd/internal/engine/additions"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

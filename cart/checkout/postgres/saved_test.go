@@ -9,7 +9,7 @@ import (
 	"cartd/cart/checkout/internal/salesfile"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/migrations"
 )
 

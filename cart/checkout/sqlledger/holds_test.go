@@ -12,7 +12,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/holdtest"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/hold"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/hold"
+	"cartd/internal/engine/privacy"
 )
 
 // Options holds the settings common to all SQL ledgers.

@@ -6,7 +6,7 @@ import (
 
 	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 const (

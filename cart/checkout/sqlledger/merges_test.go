@@ -6,7 +6,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 func (s shop) merges(customer string) []privacy.Merge {

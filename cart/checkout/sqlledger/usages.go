@@ -3,7 +3,7 @@ package sqlledger
 import (
 	"context"
 
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // HoldUsages implements [hold.Ledger].

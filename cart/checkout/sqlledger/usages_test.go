@@ -3,7 +3,7 @@ package sqlledger_test
 import (
 	"testing"
 
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

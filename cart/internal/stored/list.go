@@ -11,7 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // Label holds the kind, updated_at and email_hash columns, by which carts are listed. Older releases write only some of them

@@ -3,7 +3,7 @@ package holdtest
 
 import (
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/hold"
+	"cartd/internal/engine/hold"
 )
 
 // Of returns a function that makes holds on one key.

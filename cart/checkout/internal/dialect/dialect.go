@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 )
 
 // Syntax describes the SQL of one kind of database.

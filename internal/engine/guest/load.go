@@ -10,7 +10,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
-	"cartd/internal/privacy"
+	"cartd/internal/engine/privacy"
 )
 
 // record is all that is stored about one cart, except other people's reminders.

@@ -16,14 +16,14 @@ import (
 	"go.uber.org/goleak"
 
 	"cartd/cart/postgres"
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations"
 )
 
 func TestMain(m *testing.M) {
-	pgtest.AnnounceSkip("internal/additions")
+	pgtest.AnnounceSkip("internal/engine/additions")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if err := pgtest.Close(); err != nil {
 			fmt.Fprintln(os.Stderr, err)

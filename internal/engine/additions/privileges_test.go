@@ -3,7 +3,7 @@ package additions_test
 import (
 	"strings"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/pgtest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"cartd/internal/additions"
+	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/pgtest"
 )
 
