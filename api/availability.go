@@ -119,7 +119,7 @@ func (q *query) checkCurrency(currency string) {
 func (q *query) checkSKUs(skus []string) {
 	for _, sku := range skus {
 		if violation := rules.IdentifierViolation(rules.CanonicalSKU(sku), rules.MaxSKU); violation != "" {
-			q.fieldErrors.add("/sku", "the parameter sku "+violation)
+			q.fieldErrors.Add("/sku", "the parameter sku "+violation)
 			return
 		}
 	}

@@ -199,7 +199,8 @@ func BenchmarkParse(b *testing.B) {
 	body := []byte(`{"sku":"SKU-0001","quantity":2,"title":"A title of 24 characters","unit_price":{"amount":2500,"currency":"EUR"}}`)
 	b.ReportAllocs()
 	for b.Loop() {
-		p := &parser{data: body}
+		p := new(parser)
+		p.reset(body)
 		p.lineItem(true)
 		if err := p.finish(nil, rules.DefaultLimits); err != nil {
 			b.Fatal(err)

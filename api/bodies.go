@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart/rules"
 )
 
@@ -23,18 +24,18 @@ func (p *parser) singleStep(c rules.Command) []rules.Step {
 func (p *parser) money() *rules.Money {
 	m := &rules.Money{}
 	var amount, currency bool
-	ok := p.object(func(name string) {
+	ok := p.Object(func(name string) {
 		switch name {
 		case "amount":
-			m.Amount, amount = p.integer(), true
+			m.Amount, amount = p.Integer(), true
 		case "currency":
-			m.Currency, currency = p.string(), true
+			m.Currency, currency = p.Text(), true
 		default:
-			p.unknown(name)
+			p.Unknown(name)
 		}
 	})
 	if !ok || !amount || !currency {
-		p.invalid("the fields amount and currency are both required")
+		p.Invalid("the fields amount and currency are both required")
 		return nil
 	}
 	return m
@@ -42,29 +43,29 @@ func (p *parser) money() *rules.Money {
 
 // strings parses an object of string values. It skips members whose value is null.
 func (p *parser) strings() (pairs []rules.Pair) {
-	p.object(func(name string) {
-		if !p.null() {
-			pairs = append(pairs, rules.Pair{Name: name, Value: p.string()})
+	p.Object(func(name string) {
+		if !p.Null() {
+			pairs = append(pairs, rules.Pair{Name: name, Value: p.Text()})
 		}
 	})
 	return pairs
 }
 
 func (p *parser) stringOrNull() *string {
-	if p.null() {
+	if p.Null() {
 		return nil
 	}
-	return new(p.string())
+	return new(p.Text())
 }
 
 // mergePatch parses a JSON merge patch of metadata. A null value deletes one key, and null in place of the object
 // deletes all keys.
 func (p *parser) mergePatch() (patch rules.MetadataPatch) {
-	if p.null() {
+	if p.Null() {
 		patch.DropAll = true
 		return patch
 	}
-	p.object(func(name string) {
+	p.Object(func(name string) {
 		patch.Edits = append(patch.Edits, rules.MetadataEdit{Name: name, Value: p.stringOrNull()})
 	})
 	return patch
@@ -97,21 +98,21 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		d.HoldPrice = p.priceFlag(name, allowed)
 		return
 	case "title":
-		d.Title = new(p.string())
+		d.Title = new(p.Text())
 	case "image_url":
-		d.ImageURL = new(p.string())
+		d.ImageURL = new(p.Text())
 	}
 	if !allowed {
 		// Released versions of cartload look for "not taken from this caller".
-		p.invalid("the fields unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
+		p.Invalid("the fields unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
 	}
 }
 
 // priceFlag parses a boolean field that qualifies a price.
 func (p *parser) priceFlag(name string, allowed pricingAllowed) bool {
-	value := p.boolean()
+	value := p.Boolean()
 	if !allowed {
-		p.invalid("the field %s requires an API key with the storefront scope", name)
+		p.Invalid("the field %s requires an API key with the storefront scope", name)
 	}
 	return value
 }
@@ -124,10 +125,10 @@ var placeholderPrice = rules.Money{Currency: "EUR"}
 const placeholderSKU = "?"
 
 func (p *parser) sku() string {
-	if sku := p.string(); sku != "" {
+	if sku := p.Text(); sku != "" {
 		return sku
 	}
-	p.invalid("the SKU must not be blank")
+	p.Invalid("the SKU must not be blank")
 	return placeholderSKU
 }
 
@@ -136,12 +137,12 @@ var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title
 // lineItem parses a LineItemAdd object.
 func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
 	c := rules.Add{Quantity: 1}
-	ok := p.fields(lineItemFields, func(name string) {
+	ok := p.Fields(lineItemFields, func(name string) {
 		switch name {
 		case "sku":
 			c.Line.SKU = p.sku()
 		case "quantity":
-			c.Quantity = p.integer()
+			c.Quantity = p.Integer()
 		case "options":
 			c.Line.Options = p.strings()
 		default:
@@ -149,7 +150,7 @@ func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
 		}
 	})
 	if ok && c.Line.SKU == "" {
-		p.invalidMember("sku", "the field sku is required")
+		p.InvalidMember("sku", "the field sku is required")
 		c.Line.SKU = placeholderSKU
 	}
 	return c
@@ -158,29 +159,29 @@ func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
 // newCart parses the body of a request to create a cart.
 func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []rules.Step) {
 	p.layout.list = "/line_items"
-	ok := p.fields([]string{"currency", "line_items"}, func(name string) {
+	ok := p.Fields([]string{"currency", "line_items"}, func(name string) {
 		if name == "line_items" {
-			p.array(func(int) { steps = append(steps, rules.Step{Command: p.lineItem(allowed)}) })
+			p.Array(func(int) { steps = append(steps, rules.Step{Command: p.lineItem(allowed)}) })
 			return
 		}
-		currency = p.string()
-		if err := rules.CheckCurrency(truncate(currency)); err != nil {
-			p.invalid("%s", problemOf(err).detail)
+		currency = p.Text()
+		if err := rules.CheckCurrency(strictjson.Truncate(currency)); err != nil {
+			p.Invalid("%s", problemOf(err).detail)
 		}
 	})
 	if ok && currency == "" {
-		p.invalidMember("currency", "the field currency is required")
+		p.InvalidMember("currency", "the field currency is required")
 	}
 	return currency, steps
 }
 
 // address parses an Address object, or returns nil for null.
 func (p *parser) address() *rules.Address {
-	if p.null() {
+	if p.Null() {
 		return nil
 	}
 	a := new(rules.Address)
-	if !p.fields(addressFields, func(name string) { *fieldsOf(a)[slices.Index(addressFields, name)] = p.string() }) {
+	if !p.Fields(addressFields, func(name string) { *fieldsOf(a)[slices.Index(addressFields, name)] = p.Text() }) {
 		return nil
 	}
 	return a
@@ -188,7 +189,7 @@ func (p *parser) address() *rules.Address {
 
 // cartPatch parses a CartPatch body.
 func (p *parser) cartPatch() (c rules.Update) {
-	p.object(func(name string) {
+	p.Object(func(name string) {
 		switch name {
 		case "note":
 			c.Note = new(p.stringOrNull())
@@ -203,7 +204,7 @@ func (p *parser) cartPatch() (c rules.Update) {
 		case "metadata":
 			c.Metadata = p.mergePatch()
 		default:
-			p.unknown(name)
+			p.Unknown(name)
 		}
 	})
 	return c
@@ -216,15 +217,15 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	var described bool
 	var flag string // the name of a field that requires unit_price
 	describe := rules.Describe{Line: line}
-	p.object(func(name string) {
+	p.Object(func(name string) {
 		switch name {
 		case "quantity":
-			n := p.integer()
+			n := p.Integer()
 			quantity = &n
 		case "quantity_delta":
-			n := p.integer()
+			n := p.Integer()
 			if n < -maxDelta || n > maxDelta {
-				p.invalid("the field quantity_delta is %d, but must be between %d and %d", n, -maxDelta, maxDelta)
+				p.Invalid("the field quantity_delta is %d, but must be between %d and %d", n, -maxDelta, maxDelta)
 			}
 			delta, p.layout.delta = &n, true
 		case "metadata":
@@ -232,12 +233,12 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 		case "unit_price":
 			p.detail(name, &describe.Details, allowed)
 		case "adjustable", "hold_price":
-			if !p.null() {
+			if !p.Null() {
 				flag = name
 				p.detail(name, &describe.Details, allowed)
 			}
 		default:
-			p.unknown(name)
+			p.Unknown(name)
 		}
 	})
 	priced := describe.UnitPrice != nil
@@ -246,11 +247,11 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	counted := quantity != nil || delta != nil
 	switch {
 	case quantity != nil && delta != nil:
-		p.invalid("the fields quantity and quantity_delta cannot be combined")
+		p.Invalid("the fields quantity and quantity_delta cannot be combined")
 	case flag != "" && !priced: // also if it is false, which would not withdraw the flag
-		p.invalidMember(flag, "the field "+flag+" belongs to a price; send it with unit_price")
+		p.InvalidMember(flag, "the field "+flag+" belongs to a price; send it with unit_price")
 	case !counted && !described && !priced:
-		p.invalid("one of quantity, quantity_delta, unit_price or metadata is required")
+		p.Invalid("one of quantity, quantity_delta, unit_price or metadata is required")
 	case quantity != nil:
 		steps = append(steps, rules.Step{Command: rules.Set{Line: line, Quantity: *quantity}})
 	case delta != nil && *delta > 0:
@@ -280,18 +281,18 @@ type operation struct {
 // operations parses an OperationBatch body.
 func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	p.layout.list = "/operations"
-	ok := p.fields([]string{"operations"}, func(string) {
-		p.array(func(i int) {
+	ok := p.Fields([]string{"operations"}, func(string) {
+		p.Array(func(i int) {
 			if i == rules.MaxOperations {
-				p.invalid("a batch can contain at most %d operations", rules.MaxOperations)
-				p.abort()
+				p.Invalid("a batch can contain at most %d operations", rules.MaxOperations)
+				p.Abort()
 				return
 			}
 			list = append(list, p.operation(allowed))
 		})
 	})
 	if ok && len(list) == 0 {
-		p.invalidMember("operations", "at least one operation is required")
+		p.InvalidMember("operations", "at least one operation is required")
 	}
 	return list
 }
@@ -309,24 +310,24 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	var details rules.Details
 	var byID, counted, detailed bool
 	n := int64(1)
-	ok := p.fields(operationFields, func(name string) {
+	ok := p.Fields(operationFields, func(name string) {
 		switch name {
 		case "type":
-			o.kind = p.string()
+			o.kind = p.Text()
 			if !slices.Contains(operationTypes, o.kind) {
-				p.invalid("the field type must be one of %s", strings.Join(operationTypes, ", "))
+				p.Invalid("the field type must be one of %s", strings.Join(operationTypes, ", "))
 			}
 		case "operation_id":
-			o.id = p.string()
+			o.id = p.Text()
 			o.step.Key = strings.ToLower(o.id)
 			if !isUUID(o.step.Key) {
-				p.invalid("the field operation_id must be a UUID")
+				p.Invalid("the field operation_id must be a UUID")
 			}
 		case "line_item_id":
 			var err error
-			line.ID, err = rules.ParseLineID(p.string())
+			line.ID, err = rules.ParseLineID(p.Text())
 			if err != nil {
-				p.invalid("the field line_item_id is not a valid line item ID")
+				p.Invalid("the field line_item_id is not a valid line item ID")
 			}
 			o.line, byID = line.ID, true
 		case "sku":
@@ -334,7 +335,7 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 		case "options":
 			line.Options = p.strings()
 		case "quantity":
-			n, counted = p.integer(), true
+			n, counted = p.Integer(), true
 		default:
 			p.detail(name, &details, allowed)
 			detailed = true
@@ -349,21 +350,21 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	takesQuantity := o.kind != "remove" && o.kind != "clear"
 	switch {
 	case !slices.Contains(operationTypes, o.kind):
-		p.invalidMember("type", "the field type is required")
+		p.InvalidMember("type", "the field type is required")
 	case o.kind == "clear" && namesLine:
-		p.invalid("a clear operation applies to all lines and does not accept line_item_id, sku or options")
+		p.Invalid("a clear operation applies to all lines and does not accept line_item_id, sku or options")
 	case o.kind != "clear" && byID == bySKU:
-		p.invalid("exactly one of line_item_id and sku is required")
+		p.Invalid("exactly one of line_item_id and sku is required")
 	case byID && line.Options != nil:
-		p.invalid("the field options can be combined with sku, but not with line_item_id")
+		p.Invalid("the field options can be combined with sku, but not with line_item_id")
 	case detailed && o.kind != "add" && o.kind != "set":
-		p.invalid("only add and set operations accept unit_price, adjustable, hold_price, title, image_url and metadata")
+		p.Invalid("only add and set operations accept unit_price, adjustable, hold_price, title, image_url and metadata")
 	}
 	switch {
 	case counted && !takesQuantity:
-		p.invalidMember("quantity", o.kind+" does not accept a quantity")
+		p.InvalidMember("quantity", o.kind+" does not accept a quantity")
 	case !counted && o.kind == "set":
-		p.invalidMember("quantity", "a set operation requires a quantity")
+		p.InvalidMember("quantity", "a set operation requires a quantity")
 	}
 	return o
 }
@@ -391,7 +392,7 @@ func isUUID(s string) bool {
 	}
 	for i := range len(s) {
 		c := s[i]
-		valid := isDigit(c) || 'a' <= c && c <= 'f'
+		valid := strings.IndexByte("0123456789abcdef", c) >= 0
 		switch i {
 		case 8, 13, 18, 23:
 			valid = c == '-'
@@ -405,8 +406,8 @@ func isUUID(s string) bool {
 
 // merge parses the body of a login merge request.
 func (p *parser) merge() (m CartMerge) {
-	ok := p.fields([]string{"cart_id", "token", "cart_context"}, func(name string) {
-		switch value := p.string(); name {
+	ok := p.Fields([]string{"cart_id", "token", "cart_context"}, func(name string) {
+		switch value := p.Text(); name {
 		case "cart_id":
 			m.CartID = value
 		case "token":
@@ -416,10 +417,10 @@ func (p *parser) merge() (m CartMerge) {
 		}
 	})
 	if ok && m.CartID == "" {
-		p.invalidMember("cart_id", "the guest cart's cart_id is required")
+		p.InvalidMember("cart_id", "the guest cart's cart_id is required")
 	}
 	if ok && m.Token == "" {
-		p.invalidMember("token", "the guest cart's token is required")
+		p.InvalidMember("token", "the guest cart's token is required")
 	}
 	return m
 }

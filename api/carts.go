@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"cartd/api/internal/etag"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -54,7 +55,7 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 		return
 	}
 	out := shown.(*rendering)
-	if matchesETag(r.Header["If-None-Match"], out.tag[0]) {
+	if etag.Matches(r.Header["If-None-Match"], out.tag[0]) {
 		out.writeNotModified(w)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -23,35 +24,35 @@ const maxQuoteID = 255
 // opening parses the optional CheckoutCreate body into q. It returns the currency of each adjustment, which the caller
 // must compare with the cart's.
 func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (currencies []string) {
-	if len(p.data) == 0 {
+	if p.Empty() {
 		return nil
 	}
-	p.fields(openingFields, func(name string) {
+	p.Fields(openingFields, func(name string) {
 		backEndOnly := name == "adjustments" || name == "private_metadata" || name == "holds"
 		if backEndOnly && !bool(allowed) {
-			p.invalid("the field %s requires an API key with the storefront scope", name)
+			p.Invalid("the field %s requires an API key with the storefront scope", name)
 		}
 		switch name {
 		case "quote_id":
-			q.QuoteID = p.string()
+			q.QuoteID = p.Text()
 			if q.QuoteID == "" || len(q.QuoteID) > maxQuoteID {
-				p.invalid("the field quote_id must be the id of a quote")
+				p.Invalid("the field quote_id must be the id of a quote")
 			}
 		case "expected_total":
 			q.ExpectedTotal = p.checkedMoney()
 			if q.ExpectedTotal != nil && q.ExpectedTotal.Amount < 0 {
-				p.invalidMember("amount", "a total must not be negative")
+				p.InvalidMember("amount", "a total must not be negative")
 			}
 		case "adjustments":
 			q.Adjustments = []quote.Adjustment{}
-			p.array(func(int) {
+			p.Array(func(int) {
 				a, currency := p.adjustment()
 				q.Adjustments, currencies = append(q.Adjustments, a), append(currencies, currency)
 			})
 		case "line_item_ids":
 			q.Selection = p.selection()
 		case "holds":
-			p.array(func(int) { q.Holds = append(q.Holds, p.hold()) })
+			p.Array(func(int) { q.Holds = append(q.Holds, p.hold()) })
 		default:
 			q.PrivateMetadata = p.strings()
 			p.checkMetadata(q.PrivateMetadata)
@@ -62,25 +63,25 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 
 // selection parses the value of the field line_item_ids.
 func (p *parser) selection() (lines []rules.LineID) {
-	isArray := p.peek() == '['
-	p.array(func(int) { lines = append(lines, p.lineID()) })
+	isArray := p.AtArray()
+	p.Array(func(int) { lines = append(lines, p.lineID()) })
 	if isArray && len(lines) == 0 {
-		p.invalid("the field line_item_ids must have at least one line; omit it for the whole cart")
+		p.Invalid("the field line_item_ids must have at least one line; omit it for the whole cart")
 	}
 	return lines
 }
 
 // checkMetadata reports the object that was just parsed as pairs, if it breaks the limits of metadata.
 func (p *parser) checkMetadata(pairs []rules.Pair) {
-	if e, ok := errors.AsType[*rules.Error](rules.CheckMetadata(string(p.pointer), pairs)); ok {
-		p.fieldErrors.add(e.Pointer, e.Detail)
+	if e, ok := errors.AsType[*rules.Error](rules.CheckMetadata(p.Pointer(), pairs)); ok {
+		p.FieldErrors.Add(e.Pointer, e.Detail)
 	}
 }
 
 // adjustmentMetadata parses an object of strings, and sorts it by name. It returns nil if there are no entries.
 func (p *parser) adjustmentMetadata() *[]rules.Pair {
 	var pairs []rules.Pair
-	p.object(func(name string) { pairs = append(pairs, rules.Pair{Name: name, Value: p.string()}) })
+	p.Object(func(name string) { pairs = append(pairs, rules.Pair{Name: name, Value: p.Text()}) })
 	if len(pairs) == 0 {
 		return nil
 	}
@@ -93,8 +94,8 @@ func (p *parser) adjustmentMetadata() *[]rules.Pair {
 func (p *parser) checkedMoney() *rules.Money {
 	m := p.money()
 	if m != nil {
-		if err := rules.CheckCurrency(truncate(m.Currency)); err != nil {
-			p.invalidMember("currency", problemOf(err).detail)
+		if err := rules.CheckCurrency(strictjson.Truncate(m.Currency)); err != nil {
+			p.InvalidMember("currency", problemOf(err).detail)
 		}
 	}
 	return m
@@ -103,38 +104,38 @@ func (p *parser) checkedMoney() *rules.Money {
 // adjustment parses an Adjustment object. Package checkout checks whatever depends on the cart.
 func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 	var present []string
-	ok := p.object(func(name string) {
+	ok := p.Object(func(name string) {
 		present = append(present, name)
 		switch name {
 		case "type":
-			a.Type = p.string()
+			a.Type = p.Text()
 			if !slices.Contains(adjustmentTypes, a.Type) {
-				p.invalid("the field type must be one of %s", strings.Join(adjustmentTypes, ", "))
+				p.Invalid("the field type must be one of %s", strings.Join(adjustmentTypes, ", "))
 			}
 		case "label":
-			a.Label = p.string()
+			a.Label = p.Text()
 			if violation := rules.LabelViolation(a.Label, quote.MaxLabel); violation != "" {
-				p.invalid("the label %s", violation)
+				p.Invalid("the label %s", violation)
 			}
 		case "amount":
 			if m := p.checkedMoney(); m != nil {
 				a.Amount, currency = m.Amount, m.Currency
 			}
 		case "included":
-			a.Included = p.boolean()
+			a.Included = p.Boolean()
 		case "discount_code":
-			a.DiscountCode = p.string()
+			a.DiscountCode = p.Text()
 		case "line_item_id":
 			a.Line = p.lineID()
 		case "metadata":
 			a.Metadata = p.adjustmentMetadata()
 		default:
-			p.unknown(name)
+			p.Unknown(name)
 		}
 	})
 	for _, name := range []string{"type", "label", "amount"} {
 		if ok && !slices.Contains(present, name) {
-			p.invalidMember(name, "the field "+name+" is required")
+			p.InvalidMember(name, "the field "+name+" is required")
 		}
 	}
 	return a, currency
@@ -142,30 +143,30 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 
 // lineID parses the ID of a line.
 func (p *parser) lineID() rules.LineID {
-	id, err := rules.ParseLineID(p.string())
+	id, err := rules.ParseLineID(p.Text())
 	if err != nil || id == (rules.LineID{}) {
-		p.invalid("the value is not a valid line item ID")
+		p.Invalid("the value is not a valid line item ID")
 	}
 	return id
 }
 
 // completion parses the optional CheckoutCompletion body. attempt is 0 if it is absent.
 func (p *parser) completion() (order string, attempt int) {
-	if len(p.data) == 0 {
+	if p.Empty() {
 		return "", 0
 	}
-	p.fields([]string{"order_id", "attempt"}, func(name string) {
+	p.Fields([]string{"order_id", "attempt"}, func(name string) {
 		if name == "attempt" {
-			n := p.integer()
+			n := p.Integer()
 			if n < 1 || n > math.MaxInt32 {
-				p.invalid("the field attempt must be the number of a payment attempt")
+				p.Invalid("the field attempt must be the number of a payment attempt")
 			}
 			attempt = int(n)
 			return
 		}
-		order = p.string()
+		order = p.Text()
 		if order == "" {
-			p.invalid("the field order_id must not be empty")
+			p.Invalid("the field order_id must not be empty")
 		}
 	})
 	return order, attempt
@@ -173,9 +174,9 @@ func (p *parser) completion() (order string, attempt int) {
 
 // paymentPatch parses a PaymentPatch body.
 func (p *parser) paymentPatch() (reference string) {
-	ok := p.fields([]string{"reference"}, func(string) { reference = p.string() })
+	ok := p.Fields([]string{"reference"}, func(string) { reference = p.Text() })
 	if ok && reference == "" {
-		p.invalidMember("reference", "the field reference is required")
+		p.InvalidMember("reference", "the field reference is required")
 	}
 	return reference
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -110,7 +111,7 @@ func cursorOf(q checkout.Query) string {
 // parseCursor returns the position in a cursor from cursorOf, or nil if the cursor is malformed. It does not verify the
 // checksum.
 func parseCursor(cursor string) *checkout.Position {
-	b, err := base64.RawURLEncoding.DecodeString(truncate(cursor))
+	b, err := base64.RawURLEncoding.DecodeString(strictjson.Truncate(cursor))
 	if err != nil || len(b) < 8+len(checkout.ID{}) {
 		return nil
 	}

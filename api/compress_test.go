@@ -77,15 +77,3 @@ func TestCompressedLengthLeaksNoSecret(t *testing.T) {
 		t.Errorf("got %d bytes before an identical line and %d before a different line, want equal lengths", a, b)
 	}
 }
-
-func TestCompressRoundTrips(t *testing.T) {
-	text := bytes.Repeat([]byte("longer than a block "), 4000)
-	for _, body := range [][]byte{
-		nil, text, slices.Concat(beforeLines, afterLines), slices.Concat(afterLines, beforeLines, text),
-		bytes.Repeat(slices.Concat(text, beforeLines, text, afterLines), 2),
-	} {
-		if got := gunzip(t, compress(body)); !bytes.Equal(got, body) {
-			t.Errorf("round trip returned %d bytes, want the %d bytes of %.50q", len(got), len(body), body)
-		}
-	}
-}

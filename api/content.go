@@ -17,7 +17,9 @@ const maxBody = 64 << 10
 // newParser returns a parser for r's body.
 func newParser(r *http.Request) (*parser, error) {
 	data, err := readBody(r)
-	return &parser{data: data}, err
+	p := new(parser)
+	p.reset(data)
+	return p, err
 }
 
 // readBody returns the body that the bufferBody middleware has read, after checking its type, encoding and size. An

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -39,7 +40,7 @@ func currencyOf(r *http.Request) (string, error) {
 			Detail:  "exactly one currency parameter is required, as in ?currency=EUR",
 		}
 	}
-	return values[0], rules.CheckCurrency(truncate(values[0]))
+	return values[0], rules.CheckCurrency(strictjson.Truncate(values[0]))
 }
 
 // MergeCart merges a guest cart into the calling customer's cart.
@@ -176,8 +177,8 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 		return nil, err
 	}
 	var from string
-	if p.fields([]string{"from_customer_id"}, func(string) { from = p.string() }) && rules.CheckCustomer(from) != nil {
-		p.invalidMember("from_customer_id", "the field from_customer_id must be a valid customer ID")
+	if p.Fields([]string{"from_customer_id"}, func(string) { from = p.Text() }) && rules.CheckCustomer(from) != nil {
+		p.InvalidMember("from_customer_id", "the field from_customer_id must be a valid customer ID")
 	}
 	if err := p.finish(nil, s.service.Limits()); err != nil {
 		return nil, err

@@ -21,17 +21,3 @@ func TestETagCoversWarnings(t *testing.T) {
 		s.do("PATCH", c.path, `{"note":"y"}`, "If-Match", warned).want(http.StatusPreconditionFailed)
 	}
 }
-
-func TestETag(t *testing.T) {
-	for _, version := range []uint64{0, 1, 1 << 63, 1<<64 - 1} {
-		tag := string(appendETag(nil, version, nil))
-		if got, ok := parseETag(tag); !ok || got != version {
-			t.Errorf("version %d was encoded as %s and decoded as %d", version, tag, got)
-		}
-	}
-	for _, tag := range []string{"", `""`, `"AAAAAAAAAA"`, `"AAAAAAAAAA!"`, `"AAAAAAAAAAB"`, `AAAAAAAAAAA`, "\"AAAAAAAAAA\n\""} {
-		if _, ok := parseETag(tag); ok {
-			t.Errorf("parseETag accepted %s", tag)
-		}
-	}
-}

@@ -49,7 +49,7 @@ func (s *Server) executeBody(
 		return cart.Result{}, err
 	}
 	p := &c.parser
-	p.data = content
+	p.reset(content)
 	steps := read(p)
 	if err := p.finish(steps, s.service.Limits()); err != nil {
 		return cart.Result{}, err

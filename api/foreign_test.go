@@ -146,12 +146,13 @@ func FuzzNamesOpeningField(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte, mediaType string) {
 		named := false
-		p := parser{data: body}
-		p.object(func(name string) {
+		p := new(parser)
+		p.reset(body)
+		p.Object(func(name string) {
 			named = named || slices.Contains(openingFields, name)
-			p.skip()
+			p.Skip()
 		})
-		if !openingFinder.inBody(body, mediaType) && named {
+		if !openingFinder.InBody(body, mediaType) && named {
 			t.Errorf("%q counts as foreign", body)
 		}
 	})

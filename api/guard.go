@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/api/internal/clientlimit"
+
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/cors"
 )
@@ -40,6 +42,10 @@ type Guard struct {
 	DailyCarts, DailyBytes int
 	// PageBytes is the number of bytes that an address may download per 10 s through [LimitPages].
 	PageBytes int
+}
+
+func newClientFinder(g Guard) clientlimit.Finder {
+	return clientlimit.NewFinder(g.Proxies, g.ClientIPHeader, g.TrustedHops)
 }
 
 // uploadFactor times Guard.InFlight is the limit on all admitted requests, including those whose bodies are still

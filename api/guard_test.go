@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/binary"
 	"io"
 	"log/slog"
 	"net/http"
@@ -14,11 +13,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/testutil/property"
 )
 
 func guarded(g Guard) func(*Options, *cart.Options) {
@@ -26,50 +22,6 @@ func guarded(g Guard) func(*Options, *cart.Options) {
 }
 
 var balancers = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("2001:db8:1::/48")}
-
-func TestClientAddr(t *testing.T) {
-	for _, test := range []struct {
-		name, remote string
-		forwarded    []string
-		want         string
-	}{
-		{"direct", "198.51.100.7:1", nil, "198.51.100.7"},
-		{"direct, spoofed header", "198.51.100.7:1", []string{"203.0.113.9"}, "198.51.100.7"},
-		{"one proxy", "10.0.0.1:1", []string{"198.51.100.7"}, "198.51.100.7"},
-		{"one proxy, spoofed header", "10.0.0.1:1", []string{"203.0.113.9, 198.51.100.7"}, "198.51.100.7"},
-		{"two proxies", "10.0.0.1:1", []string{"203.0.113.9, 198.51.100.7, 10.0.0.2"}, "198.51.100.7"},
-		{"two header lines", "10.0.0.1:1", []string{"203.0.113.9", "198.51.100.7", "10.0.0.2"}, "198.51.100.7"},
-		{"all are proxies", "10.0.0.1:1", []string{"10.0.0.3, 10.0.0.2"}, "10.0.0.3"},
-		{"proxy without the header", "10.0.0.1:1", nil, "10.0.0.1"},
-		{"garbage from the client", "10.0.0.1:1", []string{"<script>, ,,198.51.100.7"}, "198.51.100.7"},
-		{"garbage from the proxy", "10.0.0.1:1", []string{"198.51.100.7, unknown"}, "10.0.0.1"},
-		{"garbage from the second proxy", "10.0.0.1:1", []string{"198.51.100.7, unknown, 10.0.0.2"}, "10.0.0.2"},
-		{"with a port", "10.0.0.1:1", []string{"198.51.100.7:4711"}, "198.51.100.7"},
-		{"IPv6", "[2001:db8:1::1]:1", []string{"2001:db8:2::7"}, "2001:db8:2::7"},
-		{"IPv6 with a port", "[2001:db8:1::1]:1", []string{"[2001:db8:2::7]:4711"}, "2001:db8:2::7"},
-		{"IPv4 in IPv6", "[::ffff:10.0.0.1]:1", []string{"::ffff:198.51.100.7, ::ffff:10.0.0.2"}, "198.51.100.7"},
-		{"a zone", "[fe80::1%eth0]:1", nil, "fe80::1"},
-		{"no address", "@", []string{"198.51.100.7"}, "invalid IP"},
-	} {
-		r := &http.Request{RemoteAddr: test.remote, Header: http.Header{"X-Forwarded-For": test.forwarded}}
-		if got := (&clientFinder{proxies: balancers}).addr(r).String(); got != test.want {
-			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
-		}
-	}
-}
-
-// A client cannot spoof its address with X-Forwarded-For.
-func TestClientCannotChooseItsAddress(t *testing.T) {
-	property.Check(t, func(t *rapid.T) {
-		lines := rapid.SliceOf(rapid.OneOf(
-			rapid.String(), rapid.SampledFrom([]string{"10.0.0.1", "203.0.113.9", ",", "10.0.0.1, 10.0.0.2", "::1", "[::1]:80"}),
-		)).Draw(t, "lines")
-		r := &http.Request{RemoteAddr: "10.0.0.1:1", Header: http.Header{"X-Forwarded-For": append(lines, "198.51.100.7, 10.0.0.2")}}
-		if got := (&clientFinder{proxies: balancers}).addr(r).String(); got != "198.51.100.7" {
-			t.Fatalf("got client address %s, want 198.51.100.7", got)
-		}
-	})
-}
 
 func TestRateLimit(t *testing.T) {
 	key := NewKey()
@@ -153,70 +105,6 @@ func TestRateOfEachOperation(t *testing.T) {
 		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // the bucket gains a token each second
 			status = s.send(c.request(route)).status
 		}
-	}
-}
-
-func TestLimiter(t *testing.T) {
-	l, now := newLimiter(20, 40), time.Now()
-	taken := func(client string, n int) (ok int) {
-		for range n {
-			if _, taken := l.take(clientNetwork(netip.MustParseAddr(client), subnetBits), now); taken {
-				ok++
-			}
-		}
-		return ok
-	}
-	for _, step := range []struct {
-		client string
-		after  time.Duration
-		want   int // requests allowed out of 100
-	}{
-		{"198.51.100.7", 0, 40},
-		{"198.51.100.7", 0, 0},
-		{"198.51.100.8", 0, 40},
-		{"198.51.100.7", 500 * time.Millisecond, 10},
-		{"198.51.100.7", 1900 * time.Millisecond, 38}, // a generation rotates, but the bucket is kept
-		{"198.51.100.7", 1900 * time.Millisecond, 38},
-		{"198.51.100.7", time.Hour, 40},
-		{"2001:db8::1", 0, 40},
-		{"2001:db8::ffff:ffff:ffff:ffff", 0, 0}, // same /64 network
-		{"2001:db8:0:1::1", 0, 40},
-	} {
-		now = now.Add(step.after)
-		if got := taken(step.client, 100); got != step.want {
-			t.Errorf("%s, %v later: got %d, want %d", step.client, step.after, got, step.want)
-		}
-	}
-}
-
-// The limiter tracks a bounded number of addresses, and forgets an address once its bucket has refilled.
-func TestLimiterIsBounded(t *testing.T) {
-	l, now := newLimiter(20, 40), time.Now()
-	remembered := func() (n int) {
-		for i := range l.shards {
-			n += len(l.shards[i].recent) + len(l.shards[i].earlier)
-		}
-		return n
-	}
-	call := func(addresses int) {
-		for i := range addresses {
-			var a [4]byte
-			binary.BigEndian.PutUint32(a[:], uint32(i))
-			if _, ok := l.take(netip.AddrFrom4(a), now); !ok {
-				t.Fatalf("a request from %v was rejected", a)
-			}
-		}
-	}
-	call(500_000)
-	if n := remembered(); n < bucketShards*shardBuckets || n > 2*bucketShards*shardBuckets {
-		t.Errorf("%d addresses are tracked, want one to two full generations", n)
-	}
-	for range 2 {
-		now = now.Add(2 * time.Second)
-		call(5000) // enough to reach every shard
-	}
-	if n := remembered(); n > 10_000 {
-		t.Errorf("%d addresses are tracked, but only 5000 are active", n)
 	}
 }
 

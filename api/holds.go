@@ -14,7 +14,7 @@ func (s *Server) getHoldUsage(w http.ResponseWriter, r *http.Request) {
 	q := parseQuery(r, "key")
 	key := q.Get("key")
 	if violation := rules.IdentifierViolation(key, hold.MaxKey); violation != "" {
-		q.fieldErrors.add("/key", "the parameter key "+violation)
+		q.fieldErrors.Add("/key", "the parameter key "+violation)
 	}
 	err := q.finish()
 	if err == nil && s.checkouts == nil {
@@ -39,36 +39,36 @@ func (s *Server) getHoldUsage(w http.ResponseWriter, r *http.Request) {
 // hold parses a HoldInput object. Package checkout checks whatever depends on the cart.
 func (p *parser) hold() (h hold.Hold) {
 	var present []string
-	ok := p.fields([]string{"key", "quantity", "limit", "discount_code", "line_item_id"}, func(name string) {
+	ok := p.Fields([]string{"key", "quantity", "limit", "discount_code", "line_item_id"}, func(name string) {
 		present = append(present, name)
 		switch name {
 		case "key":
-			h.Key = p.string()
+			h.Key = p.Text()
 			if violation := rules.IdentifierViolation(h.Key, hold.MaxKey); violation != "" {
-				p.invalid("the key %s", violation)
+				p.Invalid("the key %s", violation)
 			}
 		case "quantity":
 			h.Quantity = p.holdAmount(name)
 		case "limit":
 			h.Limit = p.holdAmount(name)
 		case "discount_code":
-			h.DiscountCode = p.string()
+			h.DiscountCode = p.Text()
 		default:
 			h.Line = p.lineID()
 		}
 	})
 	for _, name := range []string{"key", "quantity", "limit"} {
 		if ok && !slices.Contains(present, name) {
-			p.invalidMember(name, "the field "+name+" is required")
+			p.InvalidMember(name, "the field "+name+" is required")
 		}
 	}
 	return h
 }
 
 func (p *parser) holdAmount(name string) int64 {
-	n := p.integer()
+	n := p.Integer()
 	if n < 0 || n > hold.MaxAmount {
-		p.invalid("the field %s must be between 0 and %d", name, int64(hold.MaxAmount))
+		p.Invalid("the field %s must be between 0 and %d", name, int64(hold.MaxAmount))
 	}
 	return n
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -177,7 +178,7 @@ func appendResults(b []byte, v *rules.View, operations []operation, results []ru
 	return append(b, "]}"...)
 }
 
-func appendFieldError(b []byte, f FieldError) []byte {
+func appendFieldError(b []byte, f strictjson.FieldError) []byte {
 	b = appendString(append(b, `{"pointer":`...), f.Pointer)
 	b = appendString(append(b, `,"detail":`...), f.Detail)
 	return append(b, '}')

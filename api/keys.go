@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"cartd/api/internal/strictjson"
 )
 
 // Scopes is the set of permissions of an API key. The zero value stands for a caller without a key.
@@ -33,7 +35,7 @@ func ParseScopes(text string) (all Scopes, err error) {
 	for name := range strings.SplitSeq(text, ",") {
 		scope, ok := scopeNames[name]
 		if !ok {
-			return 0, fmt.Errorf("unknown scope %q; valid scopes are storefront, admin and support", truncate(name))
+			return 0, fmt.Errorf("unknown scope %q; valid scopes are storefront, admin and support", strictjson.Truncate(name))
 		}
 		all |= scope
 	}

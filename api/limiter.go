@@ -2,14 +2,13 @@ package api
 
 import (
 	"net/http"
-	"net/netip"
 	"strconv"
-	"sync"
 	"time"
+
+	"cartd/api/internal/clientlimit"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"golang.org/x/time/rate"
 )
 
 // limitCounter counts the requests that one per-address limit has rejected.
@@ -41,17 +40,16 @@ func newLimitCounters(m prometheus.Registerer) limitCounters {
 	}
 }
 
-// limiter limits the request rate of each client address.
+// limiter is a rate limit with the response headers that describe it.
 type limiter struct {
-	*byAddress[*rate.Limiter]
+	*clientlimit.Rate
 	policy    []string   // value of the RateLimit-Policy header
 	remaining [][]string // values of the RateLimit header, indexed by remaining requests
 }
 
 // newLimiter returns a limiter that allows each address perSecond requests per second, with the given burst.
 func newLimiter(perSecond, burst int) *limiter {
-	refill := time.Duration(burst) * time.Second / time.Duration(perSecond)
-	l := &limiter{byAddress: newByAddress(refill, func() *rate.Limiter { return rate.NewLimiter(rate.Limit(perSecond), burst) })}
+	l := &limiter{Rate: clientlimit.NewRate(perSecond, burst)}
 	window := (burst + perSecond - 1) / perSecond
 	l.policy = []string{`"default";q=` + strconv.Itoa(burst) + `;w=` + strconv.Itoa(window)}
 	for n := range burst + 1 {
@@ -60,51 +58,20 @@ func newLimiter(perSecond, burst int) *limiter {
 	return l
 }
 
-// take removes one token from the client's bucket and returns the number of tokens left. ok is false if the bucket was
-// empty.
-func (l *limiter) take(client netip.Addr, now time.Time) (left int, ok bool) {
-	b := l.get(client, now)
-	ok = b.AllowN(now, 1)
-	return max(int(b.TokensAt(now)), 0), ok
-}
-
 // streamRetry is the Retry-After for a client with too many event streams. It is long because a stream usually ends
 // only when a shopper closes a page.
 const streamRetry = time.Minute
 
-// concurrencyLimiter limits the number of concurrent requests or streams of each client address.
+// concurrencyLimiter is a limit on concurrent requests or streams, with the details of its rejections.
 type concurrencyLimiter struct {
-	maxCount int
-	noun     string
-	retry    time.Duration
-	counter  limitCounter
-
-	sync.Mutex
-	active map[netip.Addr]int
+	*clientlimit.Concurrency
+	noun    string
+	retry   time.Duration
+	counter limitCounter
 }
 
 func newConcurrencyLimiter(maxCount int, noun string, retry time.Duration, l limitCounter) *concurrencyLimiter {
-	return &concurrencyLimiter{maxCount: maxCount, noun: noun, retry: retry, counter: l, active: make(map[netip.Addr]int)}
-}
-
-// acquire takes one of the client's slots, or returns false if all are in use.
-func (h *concurrencyLimiter) acquire(client netip.Addr) bool {
-	h.Lock()
-	defer h.Unlock()
-	if h.active[client] >= h.maxCount {
-		return false
-	}
-	h.active[client]++
-	return true
-}
-
-func (h *concurrencyLimiter) release(client netip.Addr) {
-	h.Lock()
-	defer h.Unlock()
-	h.active[client]--
-	if h.active[client] == 0 {
-		delete(h.active, client)
-	}
+	return &concurrencyLimiter{Concurrency: clientlimit.NewConcurrency(maxCount), noun: noun, retry: retry, counter: l}
 }
 
 // limitRate returns middleware that limits the request rate of each address, or of each shopper for whom a server
@@ -119,31 +86,31 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 				next.ServeHTTP(w, r)
 				return
 			}
-			client := clients.addr(r)
-			network, who := clientNetwork(client, subnetBits), "this IP address"
+			client := clients.Addr(r)
+			network, who := clientlimit.Network(client, clientlimit.SubnetBits), "this IP address"
 			if c.actsForShopper() {
 				network, who = shopperAddr(r), "this shopper"
 			}
-			left, ok := l.take(network, time.Now())
+			left, ok := l.Take(network, time.Now())
 			if 2*left < g.Burst && !c.actsForShopper() { // early, so that the warning can precede the first rejection
 				s.sharing.observe(r, client)
 			}
 			h := w.Header()
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.remaining[left]
 			if ok {
-				if !concurrent.acquire(network) {
+				if !concurrent.Acquire(network) {
 					if !c.actsForShopper() {
 						s.sharing.observe(r, client)
 					}
-					detail := who + " has reached its limit of " + strconv.Itoa(concurrent.maxCount) + " concurrent " + concurrent.noun
+					detail := who + " has reached its limit of " + strconv.Itoa(concurrent.Max()) + " concurrent " + concurrent.noun
 					s.fail(w, r, concurrent.counter.reject(concurrent.retry, detail+"; retry later"))
 					return
 				}
-				defer concurrent.release(network)
+				defer concurrent.Release(network)
 				next.ServeHTTP(w, r)
 				return
 			}
-			if !c.actsForShopper() && clients.isUnconfiguredProxy(r, client) {
+			if !c.actsForShopper() && clients.IsUnconfiguredProxy(r, client) {
 				s.sharing.found(client)
 			}
 			s.fail(w, r, tooFast.reject(time.Second, who+" exceeded its limit of "+strconv.Itoa(g.Rate)+" requests per second; retry later"))

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/api/internal/clientlimit"
 	"cartd/cart/rules"
 )
 
@@ -42,7 +43,7 @@ type observer struct {
 	tracer    trace.Tracer // nil if tracing is off
 	forwarded bool         // all requests are forwarded by other nodes
 
-	clients  clientFinder
+	clients  clientlimit.Finder
 	identify func(*http.Request) caller
 
 	all       *prometheus.HistogramVec
@@ -111,11 +112,11 @@ func newObserver(o Options) *observer {
 // clientAddr returns the address of the client that sent r, to this node or to the node that forwarded r.
 func (b *observer) clientAddr(r *http.Request) netip.Addr {
 	if b.forwarded {
-		if client, ok := parseAddr(r.Header.Get(forwardedClientHeader)); ok {
+		if client, ok := clientlimit.ParseAddr(r.Header.Get(forwardedClientHeader)); ok {
 			return client
 		}
 	}
-	return b.clients.addr(r)
+	return b.clients.Addr(r)
 }
 
 // registerRoutes prepares the latency histograms for all routes of router.

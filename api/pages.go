@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"cartd/api/internal/clientlimit"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 // Requests for /v1/ and /readyz are exempt. Pages have their own quota because one page load would otherwise use up the
 // client's API rate limit.
 func LimitPages(o Options, next http.Handler) http.Handler {
-	pages, counter := newQuota(o.Guard.PageBytes, pagePeriod), newLimitCounter(o.Metrics, "pages")
+	pages, counter := clientlimit.NewQuota(o.Guard.PageBytes, pagePeriod), newLimitCounter(o.Metrics, "pages")
 	if pages == nil {
 		return next
 	}
@@ -27,15 +29,15 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		address := clients.addr(r)
-		client, now := clientNetwork(address, subnetBits), time.Now()
-		if wait := pages.wait(client, minPageCharge, now); wait > 0 {
+		address := clients.Addr(r)
+		client, now := clientlimit.Network(address, clientlimit.SubnetBits), time.Now()
+		if wait := pages.Wait(client, minPageCharge, now); wait > 0 {
 			s.sharing.observe(r, address)
-			limit := strconv.Itoa(pages.capacity) + " bytes of web pages per " + pagePeriod.String()
+			limit := strconv.Itoa(o.Guard.PageBytes) + " bytes of web pages per " + pagePeriod.String()
 			s.fail(w, r, counter.reject(wait, "this IP address exceeded its limit of "+limit))
 			return
 		}
-		pages.charge(client, minPageCharge, now)
+		pages.Charge(client, minPageCharge, now)
 		next.ServeHTTP(&meteredPage{ResponseWriter: w, quota: pages, client: client, charged: minPageCharge}, r)
 	})
 }
@@ -44,7 +46,7 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 // a client cannot defer the charge by reading slowly.
 type meteredPage struct {
 	http.ResponseWriter
-	quota            *quota
+	quota            *clientlimit.Quota
 	client           netip.Addr
 	written, charged int
 }
@@ -53,7 +55,7 @@ func (p *meteredPage) Write(b []byte) (int, error) {
 	p.written += len(b)
 	announced, _ := strconv.Atoi(p.Header().Get("Content-Length")) // 0 if the header is absent
 	if due := max(announced, p.written) - p.charged; due > 0 {
-		p.quota.charge(p.client, due, time.Now())
+		p.quota.Charge(p.client, due, time.Now())
 		p.charged += due
 	}
 	return p.ResponseWriter.Write(b)

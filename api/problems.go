@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -18,7 +19,7 @@ import (
 type problem struct {
 	kind        problemKind
 	detail      string
-	fieldErrors fieldErrors
+	fieldErrors strictjson.FieldErrors
 	header      http.Header
 	members     []byte // extra JSON members, each preceded by a comma
 }
@@ -112,7 +113,7 @@ func problemOf(err error) *problem {
 	}
 	p = &problem{kind: kindOf[e.Reason], detail: e.Detail}
 	if p.kind == validationFailed || e.Pointer != "" {
-		p.fieldErrors.add(e.Pointer, e.Detail)
+		p.fieldErrors.Add(e.Pointer, e.Detail)
 	}
 	if e.MergedInto != (rules.ID{}) {
 		p.members = appendID([]byte(`,"merged_into":`), e.MergedInto)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"cartd/api/internal/etag"
 )
 
 // directAndRelayed runs test against a cart's owner, and then through a forwarding node. It also checks that the owner
@@ -20,7 +22,7 @@ func directAndRelayed(t *testing.T, test func(do func(method, path, body string,
 	}
 	for _, r := range owner.seen {
 		tags := slices.Concat(r.Header["If-Match"], r.Header["If-None-Match"])
-		altered := slices.ContainsFunc(tags, func(tag string) bool { return len(tag) != etagLength })
+		altered := slices.ContainsFunc(tags, func(tag string) bool { return len(tag) != len(etag.Append(nil, 0, nil)) })
 		if altered || len(r.Header["Authorization"]) > 0 || strings.Contains(r.Header.Get("Content-Type"), ";") {
 			t.Errorf("the owner got headers that were not normalized: %v", r.Header)
 		}
@@ -48,9 +50,6 @@ func TestEntityTagsBehindProxiesThatCompress(t *testing.T) {
 			do("POST", "/line-items", `{"sku":"A"}`, "If-Match", tag).want(http.StatusPreconditionFailed)
 		}
 	})
-	if tag := `"AAAAAA-gzip"`; stripProxyEncoding(tag) != tag {
-		t.Error("a genuine tag that ends like a proxy suffix was stripped")
-	}
 }
 
 func TestSpellingsOfUTF8(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"cartd/api/internal/strictjson"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -19,7 +20,7 @@ import (
 type query struct {
 	url.Values
 	err         error
-	fieldErrors fieldErrors
+	fieldErrors strictjson.FieldErrors
 }
 
 // parseQuery parses r's query string, and records an error for any parameter that is repeated or not in names.
@@ -34,7 +35,7 @@ func parseQuery(r *http.Request, names ...string) *query {
 		if !slices.Contains(names, name) {
 			q.err = &problem{
 				kind:   malformedRequest,
-				detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", truncate(name), strings.Join(names, ", ")),
+				detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", strictjson.Truncate(name), strings.Join(names, ", ")),
 			}
 		} else if len(list) > 1 && name != "sku" {
 			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " must not be repeated"}
@@ -44,13 +45,13 @@ func parseQuery(r *http.Request, names ...string) *query {
 }
 
 func (q *query) invalid(name, wanted string) {
-	q.fieldErrors.add("/"+name, "the parameter "+name+" must be "+wanted)
+	q.fieldErrors.Add("/"+name, "the parameter "+name+" must be "+wanted)
 }
 
 // finish returns the problem with the parameters that were read so far, or nil.
 func (q *query) finish() error {
 	if q.err == nil && q.fieldErrors != nil {
-		return q.fieldErrors.problem(validationFailed)
+		return fieldProblem(validationFailed, q.fieldErrors)
 	}
 	return q.err
 }
@@ -86,7 +87,7 @@ func (q *query) time(name string) time.Time {
 func (q *query) customer() string {
 	id := q.Get("customer_id")
 	if err := rules.CheckCustomer(id); err != nil && id != "" {
-		q.fieldErrors.add("/customer_id", problemOf(err).detail)
+		q.fieldErrors.Add("/customer_id", problemOf(err).detail)
 	}
 	return id
 }

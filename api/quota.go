@@ -3,53 +3,20 @@ package api
 import (
 	"bytes"
 	"net/http"
-	"net/netip"
 	"strconv"
 	"time"
+
+	"cartd/api/internal/clientlimit"
 
 	"golang.org/x/time/rate"
 )
 
 const day = 24 * time.Hour
 
-// quota limits how much of a resource each client address may use per period. Used capacity refills evenly. A nil quota
-// is unlimited.
-//
-// The quota is checked before a request and charged once the cost is known. Concurrent requests can therefore overdraw
-// it, and it then takes correspondingly longer to refill.
-type quota struct {
-	*byAddress[*rate.Limiter]
-	capacity int
-}
-
-func newQuota(maxCount int, period time.Duration) *quota {
-	if maxCount == 0 {
-		return nil
-	}
-	newBucket := func() *rate.Limiter { return rate.NewLimiter(rate.Limit(float64(maxCount)/period.Seconds()), maxCount) }
-	return &quota{newByAddress(2*period, newBucket), maxCount} // two periods, to allow for an overdraft
-}
-
-// wait returns how long the client must wait until n units are available, or 0 if they are available now.
-func (q *quota) wait(client netip.Addr, n int, now time.Time) time.Duration {
-	if q == nil || n == 0 {
-		return 0
-	}
-	b := q.get(client, now)
-	shortfall := max(float64(min(n, q.capacity))-b.TokensAt(now), 0)
-	return time.Duration(shortfall / float64(b.Limit()) * float64(time.Second))
-}
-
-func (q *quota) charge(client netip.Addr, n int, now time.Time) {
-	if q != nil && n > 0 {
-		q.get(client, now).ReserveN(now, min(n, q.capacity))
-	}
-}
-
 // limitWrites returns middleware that enforces the daily quotas on new carts and stored bytes, for all callers except
 // back ends. It must run after bufferBody.
 func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
-	carts, space := newQuota(g.DailyCarts, day), newQuota(g.DailyBytes, day)
+	carts, space := clientlimit.NewQuota(g.DailyCarts, day), clientlimit.NewQuota(g.DailyBytes, day)
 	clients := newClientFinder(g)
 	warning := rate.Sometimes{Interval: time.Minute}
 	return func(next http.Handler) http.Handler {
@@ -59,8 +26,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				next.ServeHTTP(w, r)
 				return
 			}
-			address := clients.quotaAddr(r)
-			client, now := clientNetwork(address, siteBits), time.Now()
+			address := clients.QuotaAddr(r)
+			client, now := clientlimit.Network(address, clientlimit.SiteBits), time.Now()
 			if c.actsForShopper() {
 				client = shopperAddr(r)
 			}
@@ -69,7 +36,7 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 			if stores == newCart {
 				made = 1
 			}
-			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
+			forCarts, forSpace := carts.Wait(client, made, now), space.Wait(client, size, now)
 			if forCarts == 0 && forSpace == 0 {
 				next.ServeHTTP(w, r)
 				if x := w.(*exchange); x.status < http.StatusBadRequest { // observe always runs first
@@ -77,8 +44,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 						size += int(x.bytes)
 					}
 					now = time.Now()
-					carts.charge(client, made, now)
-					space.charge(client, size, now)
+					carts.Charge(client, made, now)
+					space.Charge(client, size, now)
 				}
 				return
 			}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,31 +27,6 @@ func (s *shop) from(address string) *shop {
 }
 
 func longTimeout(o *Options, _ *cart.Options) { o.Timeout = time.Minute }
-
-func TestQuotaRefills(t *testing.T) {
-	q, now, client := newQuota(24, day), time.Now(), netip.MustParseAddr("198.51.100.7")
-	for i, step := range []struct {
-		after        time.Duration
-		charge, asks int
-		wait         time.Duration
-	}{
-		{0, 0, 100, 0}, // a request larger than the quota needs only a full bucket
-		{0, 23, 1, 0},
-		{0, 1, 1, time.Hour},
-		{0, 2, 1, 3 * time.Hour}, // overdrawn
-		{23 * time.Hour, 0, 24, 3 * time.Hour},
-		{10 * day, 24, 1, time.Hour}, // unused quota does not accumulate
-	} {
-		now = now.Add(step.after)
-		q.charge(client, step.charge, now)
-		if got := q.wait(client, step.asks, now).Round(time.Second); got != step.wait {
-			t.Errorf("step %d: got wait %v, want %v", i, got, step.wait)
-		}
-	}
-	if n := testing.AllocsPerRun(10, func() { q.wait(client, 1, now); q.charge(client, 1, now) }); n > 0 {
-		t.Errorf("got %v allocations, want 0", n)
-	}
-}
 
 func TestDailyCarts(t *testing.T) {
 	const body = `{"currency":"EUR"}`

@@ -53,10 +53,10 @@ func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
 // selectionOf parses the optional QuoteCreate body. It returns nil if the quote is for the whole cart.
 func (s *Server) selectionOf(r *http.Request) (lines []rules.LineID, err error) {
 	p, err := newParser(r)
-	if err != nil || len(p.data) == 0 {
+	if err != nil || p.Empty() {
 		return nil, err
 	}
-	p.fields(quoteFields, func(string) { lines = p.selection() })
+	p.Fields(quoteFields, func(string) { lines = p.selection() })
 	return lines, p.finish(nil, s.service.Limits())
 }
 

@@ -12,10 +12,15 @@ import (
 	"sync"
 	"time"
 
+	"cartd/api/internal/etag"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
+
+// forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because
+// the forwarding node has applied the limits, and because a node of an older release passes on a client's own header.
+const forwardedClientHeader = "Cart-Client-Address"
 
 // Forwarder routes requests to the nodes that own a cart.
 type Forwarder interface {
@@ -172,7 +177,7 @@ func normalizeHeaders(h http.Header) {
 	}
 	for _, name := range []string{"If-Match", "If-None-Match"} {
 		if values := h[name]; values != nil {
-			h[name] = slices.Collect(entityTags(values))
+			h[name] = slices.Collect(etag.All(values))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"cartd/api/internal/etag"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -32,9 +33,9 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 	if err != nil {
 		return q, err
 	}
-	q.IfMatch = ifMatchVersions(r.Header["If-Match"])
-	for tag := range entityTags(r.Header["If-None-Match"]) {
-		if version, ok := parseETag(tag); ok {
+	q.IfMatch = etag.IfMatchVersions(r.Header["If-Match"])
+	for tag := range etag.All(r.Header["If-None-Match"]) {
+		if version, ok := etag.Parse(tag); ok {
 			q.IfNoneMatch = append(q.IfNoneMatch, version)
 		}
 		q.IfAbsent = q.IfAbsent || tag == "*"

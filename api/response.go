@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"cartd/api/internal/etag"
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -29,7 +30,7 @@ const maxPooledSize = 1 << 20
 func (c *scratch) release() {
 	if cap(c.body) <= maxPooledSize {
 		c.view.Reset() // otherwise the pooled view would keep the cart in memory
-		c.parser = parser{pointer: c.parser.pointer[:0]}
+		c.parser.reset(nil)
 		scratchPool.Put(c)
 	}
 }
@@ -49,7 +50,7 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	out.setBody(c.body)
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
-	b = appendETag(b, c.view.Version(), variantOf(service, &c.view))
+	b = etag.Append(b, c.view.Version(), variantOf(service, &c.view))
 	tag := len(b)
 	b = strconv.AppendInt(b, int64(len(out.body)), 10)
 	c.text = b

@@ -29,8 +29,8 @@ func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	additions = append(slices.Clip(before),
 		addition{wire: next, asks: func(r *http.Request) bool { return r.Pattern == cartRoute+"/discount-codes/{code}" }},
 		addition{wire: next, asks: func(r *http.Request) bool {
-			p, err := newParser(r)
-			return err == nil && strings.Contains(string(p.data), `"note"`)
+			body, err := readBody(r)
+			return err == nil && strings.Contains(string(body), `"note"`)
 		}},
 	)
 	var known atomic.Uint64

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"cartd/api/internal/clientlimit"
+
 	"golang.org/x/time/rate"
 )
 
@@ -87,7 +89,7 @@ func (d *sharingDetector) shopperOf(r *http.Request, client netip.Addr) (hash ui
 	for _, name := range originHeaders {
 		if values := r.Header[name]; len(values) > 0 {
 			first, _, _ := strings.Cut(values[0], ",")
-			if origin, ok := parseAddr(strings.TrimSpace(first)); ok && origin != client {
+			if origin, ok := clientlimit.ParseAddr(strings.TrimSpace(first)); ok && origin != client {
 				return maphash.Comparable(d.seed, origin), true
 			}
 		}

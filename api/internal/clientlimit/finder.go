@@ -1,4 +1,4 @@
-package api
+package clientlimit
 
 import (
 	"net/http"
@@ -7,27 +7,25 @@ import (
 	"strings"
 )
 
-// forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because
-// the forwarding node has applied the limits, and because a node of an older release passes on a client's own header.
-const forwardedClientHeader = "Cart-Client-Address"
-
-// clientFinder determines the address of the client that sent a request. The zero value trusts no proxy.
-type clientFinder struct {
+// Finder determines the address of the client that sent a request. The zero value trusts no proxy.
+type Finder struct {
 	proxies []netip.Prefix
-	header  string // canonical; see Guard.ClientIPHeader
-	hops    int    // see Guard.TrustedHops
+	header  string // canonical
+	hops    int
 }
 
-func newClientFinder(g Guard) clientFinder {
-	return clientFinder{proxies: g.Proxies, header: http.CanonicalHeaderKey(g.ClientIPHeader), hops: g.TrustedHops}
+// NewFinder returns a Finder that trusts the given proxies. If header is not empty, the proxies pass the client's address
+// in it. hops is the number of proxies that append to X-Forwarded-For, or zero if all of them are in proxies.
+func NewFinder(proxies []netip.Prefix, header string, hops int) Finder {
+	return Finder{proxies: proxies, header: http.CanonicalHeaderKey(header), hops: hops}
 }
 
-// addr returns the address of r's client. Headers count only if the connection is from a trusted proxy.
+// Addr returns the address of r's client. Headers count only if the connection is from a trusted proxy.
 //
-// Without a valid address in f.header, addr walks X-Forwarded-For from right to left, for f.hops entries or else up to the
-// first untrusted address. The client can forge everything to the left of that. If an entry is missing or invalid, addr
+// Without a valid address in f.header, Addr walks X-Forwarded-For from right to left, for f.hops entries or else up to the
+// first untrusted address. The client can forge everything to the left of that. If an entry is missing or invalid, Addr
 // returns the proxy that should have written the entry.
-func (f *clientFinder) addr(r *http.Request) netip.Addr {
+func (f *Finder) Addr(r *http.Request) netip.Addr {
 	client := peerAddr(r)
 	if !f.trusts(client) {
 		return client
@@ -52,7 +50,7 @@ func (f *clientFinder) addr(r *http.Request) netip.Addr {
 }
 
 // namedAddr returns the last address in f.header.
-func (f *clientFinder) namedAddr(r *http.Request) (netip.Addr, bool) {
+func (f *Finder) namedAddr(r *http.Request) (netip.Addr, bool) {
 	list := strings.Join(r.Header[f.header], ",")
 	// CloudFront always appends the port, without brackets. A short port could pass for the end of an IPv6 address.
 	if f.header == "Cloudfront-Viewer-Address" {
@@ -67,22 +65,22 @@ func (f *clientFinder) namedAddr(r *http.Request) (netip.Addr, bool) {
 	return named, ok
 }
 
-// quotaAddr returns the address whose daily quotas r counts against. If no trusted proxies are configured, it trusts
+// QuotaAddr returns the address whose daily quotas r counts against. If no trusted proxies are configured, it trusts
 // X-Forwarded-For from a proxy on the local network; otherwise one shopper could exhaust the quota of the whole shop.
 // The rate limiter still counts such a proxy as one client.
-func (f *clientFinder) quotaAddr(r *http.Request) netip.Addr {
-	client := f.addr(r)
-	if len(f.proxies) == 0 && f.isUnconfiguredProxy(r, client) {
-		local := clientFinder{proxies: []netip.Prefix{netip.PrefixFrom(client, client.BitLen())}}
-		return local.addr(r)
+func (f *Finder) QuotaAddr(r *http.Request) netip.Addr {
+	client := f.Addr(r)
+	if len(f.proxies) == 0 && f.IsUnconfiguredProxy(r, client) {
+		local := Finder{proxies: []netip.Prefix{netip.PrefixFrom(client, client.BitLen())}}
+		return local.Addr(r)
 	}
 	return client
 }
 
-// isUnconfiguredProxy reports whether client looks like a local proxy that is missing from the trusted proxies: it is
+// IsUnconfiguredProxy reports whether client looks like a local proxy that is missing from the trusted proxies: it is
 // the direct peer, has a private or loopback address, and sent X-Forwarded-For. Public addresses do not qualify,
 // because any client can send that header.
-func (f *clientFinder) isUnconfiguredProxy(r *http.Request, client netip.Addr) bool {
+func (f *Finder) IsUnconfiguredProxy(r *http.Request, client netip.Addr) bool {
 	if r.Header["X-Forwarded-For"] == nil {
 		return false
 	}
@@ -90,7 +88,7 @@ func (f *clientFinder) isUnconfiguredProxy(r *http.Request, client netip.Addr) b
 	return local && client == peerAddr(r) && !f.trusts(client)
 }
 
-func (f *clientFinder) trusts(a netip.Addr) bool {
+func (f *Finder) trusts(a netip.Addr) bool {
 	return slices.ContainsFunc(f.proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
@@ -106,12 +104,12 @@ func cutLastAddr(list string) (last netip.Addr, rest string, ok bool) {
 		return last, "", false
 	}
 	comma := strings.LastIndexByte(list, ',')
-	last, ok = parseAddr(strings.TrimSpace(list[comma+1:]))
+	last, ok = ParseAddr(strings.TrimSpace(list[comma+1:]))
 	return last, list[:max(comma, 0)], ok
 }
 
-// parseAddr parses an address in a header. Some proxies include the client's port.
-func parseAddr(s string) (netip.Addr, bool) {
+// ParseAddr parses an address in a header. Some proxies include the client's port.
+func ParseAddr(s string) (netip.Addr, bool) {
 	a, err := netip.ParseAddr(s)
 	if err != nil {
 		var withPort netip.AddrPort

@@ -1,4 +1,4 @@
-package api
+package clientlimit
 
 import (
 	"hash/maphash"
@@ -61,13 +61,13 @@ func (t *byAddress[T]) get(client netip.Addr, now time.Time) T {
 
 // IPv6 prefix lengths that count as one client.
 const (
-	subnetBits = 64 // a device can pick any address in its subnet
-	siteBits   = 56 // the prefix that an ISP assigns to one subscriber
+	SubnetBits = 64 // a device can pick any address in its subnet
+	SiteBits   = 56 // the prefix that an ISP assigns to one subscriber
 )
 
-// clientNetwork returns the key by which a client is limited: an IPv4 address unchanged, or an IPv6 address masked to
+// Network returns the key by which a client is limited: an IPv4 address unchanged, or an IPv6 address masked to
 // the given prefix length.
-func clientNetwork(client netip.Addr, bits int) netip.Addr {
+func Network(client netip.Addr, bits int) netip.Addr {
 	if client.Is6() {
 		return netip.PrefixFrom(client, bits).Masked().Addr()
 	}
