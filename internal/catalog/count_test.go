@@ -153,3 +153,18 @@ func TestTotalDoesNotTurnFlagsIntoCounts(t *testing.T) {
 func TestSoldOutDoesNotMeanUnmanaged(t *testing.T) {
 	wantQuantities(t, withColumn("stock;manage_stock", "0;no stock", "0;no"), withStock, "A sold out; B", `value "no stock"`)
 }
+
+func TestLowerBoundUnderInStockSetsNoLimit(t *testing.T) {
+	for _, cell := range []string{"10+", "10 +", ">10", "> 10", ">=10", "≥ 10", "1,000+", "10+ pcs", "More than 10", "over 10 units"} {
+		wantQuantities(t, withColumn("In stock", cell, "yes", "no"), withStock, "A; B; C sold out", fmt.Sprintf("value %q", cell))
+		wantQuantities(t, withColumn("In stock", "3", cell, "0"), withStock, "A at most 3; B; C sold out", "sets no limit")
+	}
+}
+
+func TestOtherCountsUnderInStockStillLimit(t *testing.T) {
+	wantQuantities(t, withColumn("In stock", "10+", "1"), withStock, "A; B at most 1", "read as stock")
+	wantQuantities(t, withColumn("In stock", "12", "+", "sold out"), withStock, "A at most 12; B; C sold out", "read as stock")
+	for _, cell := range []string{"<10", "~10", "10+2", "> 2 weeks"} {
+		wantQuantities(t, withColumn("In stock", "3", cell), withStock, "A at most 3", "is not sold")
+	}
+}

@@ -84,7 +84,10 @@ func (r *reader) noteType() {
 		}
 		c.related = string(word)
 		capitalizedCode := slices.ContainsFunc(codeTypes, matches) && !slices.Contains(codeTypes, c.related)
-		ordinary := capitalizedCode || slices.ContainsFunc(ordinaryTypes, matches)
+		amount, _, _ := splitMoney(r.cell(price))
+		free := amount != "" && isZero(amount) // exports often give a parent the price 0
+		pricedCode := capitalizedCode && !free
+		ordinary := pricedCode || slices.ContainsFunc(ordinaryTypes, matches)
 		mayBeCategory := complete && ordinary
 		c.confirmed = c.confirmed || !mayBeCategory
 	}

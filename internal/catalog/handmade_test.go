@@ -20,6 +20,24 @@ func TestCapitalizedCategoriesKeepTheirProducts(t *testing.T) {
 	}
 }
 
+func TestParentAtZeroIsNotSold(t *testing.T) {
+	const start = "sku;title;price;type\nA;a;5;Simple\n"
+	for _, parent := range []string{"Configurable", "Grouped"} {
+		for _, zero := range []string{"0", "0.00", "0,00", "0.0000", "€0.00"} {
+			wantProducts(t, start+"B;b;"+zero+";"+parent+"\n", inEuros, "A|5.00 EUR|a", "")
+		}
+	}
+}
+
+func TestLowPricesBesideTypesAreSold(t *testing.T) {
+	const header = "sku,title,price,type\n"
+	wantProducts(t, header+"A,a,5,Simple\nB,b,0.05,Configurable\n", inEuros, "A|5.00 EUR|a; B|0.05 EUR|b", "is a type of row")
+	wantProducts(t, header+"A,a,0,Simple\nB,b,10,Configurable\n", inEuros, "A|0.00 EUR|a; B|10.00 EUR|b", "is a type of row")
+	wantProducts(t, header+"A,a,5,Fixed\nB,b,0,Configurable\n", inEuros, "A|5.00 EUR|a; B|0.00 EUR|b", "is a type of row")
+	wantProducts(t, header+"A,a,5,Simple\nB,b,100.00,Grouped\n", inEuros, "A|5.00 EUR|a; B|100.00 EUR|b", "is a type of row")
+	wantProducts(t, header+"A,a,5,Simple\nB,b,0,External\n", inEuros, "A|5.00 EUR|a; B|0.00 EUR|b", "is a type of row")
+}
+
 func TestPhraseUnderSalesLimit(t *testing.T) {
 	file := func(limit string) string { return "sku,title,price,Sales limit\nA,a,5,\"" + limit + "\"\n" }
 	for _, phrase := range []string{

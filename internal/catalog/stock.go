@@ -74,6 +74,9 @@ func (r *reader) readStock() *int64 {
 		return nil
 	case r.saysYes(backorders):
 		return nil
+	case r.dialect.availableIsStock && lowerBound.MatchString(cell):
+		r.tally(stock, "this is only a lower bound, so it sets no limit; enter the number of units to set one")
+		return nil
 	case !strings.ContainsFunc(cell, isDigit):
 		if among(fold(cell), s.untracked) {
 			return nil
@@ -130,4 +133,9 @@ const inStockHeadings = "instock " + translatedInStock
 const translatedInStock = "vorrätig enstock eninventario existencias opvoorraad emestoque"
 
 // roughCount matches a cell that is about units, although it is no plain count. "2 weeks" is not.
-var roughCount = regexp.MustCompile(`(?i)^([<>~] ?\d+|\d+ ?(\+|(pcs?|pieces?|units?|items?|left|in stock)\.?))$`)
+var roughCount = regexp.MustCompile(`(?i)^([<>~] ?\d+|\d+ ?(\+|` + unitWords + `))$`)
+
+// lowerBound matches a count such as 10+ or >10, which says that a product is in stock, but not how many units there are.
+var lowerBound = regexp.MustCompile(`(?i)^((>=?|≥|more than|over) ?\d[\d.,]*|\d[\d.,]* ?\+)( ?` + unitWords + `)?$`)
+
+const unitWords = `(pcs?|pieces?|units?|items?|left|in stock)\.?`
