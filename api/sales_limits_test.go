@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"cartd/cart"
+	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/engine/hold"
 )
 
 // uncachedCatalog is a catalog endpoint that sells one unit of A, and any number of B, for 100 each.
@@ -152,6 +154,64 @@ func TestCountedSKUWaitsForTheCatalog(t *testing.T) {
 	m.open(counted).wantProblem(503, "pricing-unavailable", "")
 	m.openWith(counted, `{"holds":[{"key":"sku:A","quantity":1,"limit":2}]}`, m.storefront...).want(201)
 	m.open(m.atOwnPrice("B", "EUR")).want(201)
+}
+
+// lapsedCatalog is an uncachedCatalog that remembers a limit of 2 for A while it is down.
+type lapsedCatalog struct{ uncachedCatalog }
+
+func (c *lapsedCatalog) install(_ *Options, o *cart.Options) { o.LiveCatalog = c }
+
+func (c *lapsedCatalog) Cached(_ string, item rules.Item) (rules.Listing, cart.Freshness) {
+	if !c.down || item.SKU != "A" {
+		return rules.Listing{}, cart.Missing
+	}
+	return rules.Listing{ForSale: true, UnitPrice: 100, Quantities: rules.QuantityRule{SalesLimit: new(int64(2))}}, cart.Stale
+}
+
+func TestOwnHoldSellsDuringCatalogOutage(t *testing.T) {
+	for name, test := range map[string]struct{ ownLimit, wantSold int64 }{
+		"the last known limit is lower": {5, 2},
+		"the shop's limit is lower":     {1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			catalog := new(lapsedCatalog)
+			m, _ := openPricedShop(t, keepPrices, catalog.install)
+			catalog.down = true
+			m.respondWith(quote.Response{Holds: []hold.Hold{{Key: "sku:A", Quantity: 1, Limit: test.ownLimit}}})
+			for range test.wantSold {
+				c := m.atOwnPrice("A", "EUR")
+				m.wantObstacles(c)
+				sale := m.openWith(c, "", m.storefront...).want(201).header.Get("Location")
+				m.do("POST", sale+"/complete", "", m.storefront...).want(200)
+			}
+			m.wantUsage("sku:A", test.wantSold, 0)
+			late := m.atOwnPrice("A", "EUR")
+			m.openWith(late, "", m.storefront...).want(409).wantContains("hold_unavailable").wantOmits("pricing_unavailable")
+			m.wantObstacles(late, "hold_unavailable")
+		})
+	}
+}
+
+func TestLimitedLineWithoutOwnHoldWaitsForTheCatalog(t *testing.T) {
+	for name, test := range map[string]struct {
+		keepPrices bool
+		hold       hold.Hold
+	}{
+		"another key":         {true, hold.Hold{Key: "slot:1", Quantity: 1, Limit: 5}},
+		"too few units":       {true, hold.Hold{Key: "sku:A", Limit: 5}},
+		"without keep prices": {false, hold.Hold{Key: "sku:A", Quantity: 1, Limit: 5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			catalog := new(lapsedCatalog)
+			m, _ := openPricedShop(t, catalog.install, func(_ *Options, o *cart.Options) { o.KeepPrices = test.keepPrices })
+			catalog.down = true
+			m.respondWith(quote.Response{Holds: []hold.Hold{test.hold}})
+			c := m.atOwnPrice("A", "EUR")
+			m.openWith(c, "", m.storefront...).wantProblem(503, "pricing-unavailable", "")
+			m.wantObstacles(c, "pricing_unavailable")
+			m.openWith(m.atOwnPrice("B", "EUR"), "", m.storefront...).want(201)
+		})
+	}
 }
 
 func TestListSalesLimits(t *testing.T) {

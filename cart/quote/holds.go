@@ -28,6 +28,21 @@ func allHolds(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) (hold
 	return append(holds, own...)
 }
 
+// coversUnconfirmedLimits reports whether the shop's own holds include all lines whose sales limit the catalog has not
+// confirmed. The shop has then stated a current limit for each, so the sale need not wait for the catalog.
+func coversUnconfirmedLimits(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) bool {
+	if len(check.UnconfirmedLimits) == 0 {
+		return true
+	}
+	covered := coveredLines(offer, check.LimitOnly, own)
+	for _, line := range check.UnconfirmedLimits {
+		if !covered[line] {
+			return false
+		}
+	}
+	return true
+}
+
 // coveredLines returns the lines of the given SKUs whose units the shop's own holds include. Either the holds that name a
 // line have all its units, or the holds of its SKU have the units of all its lines. A hold that names another product's line,
 // or only a code, is for further units, such as a part of a bundle.

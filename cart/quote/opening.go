@@ -97,8 +97,12 @@ func (o *Opening) PriceWith(ctx context.Context, state *rules.State, offer *rule
 			Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages",
 		}
 	}
+	ownHolds := slices.Concat(response.Holds, own.Holds)
+	if !coversUnconfirmedLimits(offer, &check, ownHolds) {
+		return unavailable(nil)
+	}
 	priced := q // o.quote may reach the shopper, so it gets no holds
-	priced.Holds = allHolds(offer, &check, slices.Concat(response.Holds, own.Holds))
+	priced.Holds = allHolds(offer, &check, ownHolds)
 	priced.UnknownLimits = check.UnknownLimits
 	return priced, response.PrivateMetadata, nil
 }

@@ -43,7 +43,7 @@ func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State) 
 		response, answered = s.askForHolds(ctx, &view)
 	}
 	var q Quote
-	if answered {
+	if answered && coversUnconfirmedLimits(&view, &check, response.Holds) {
 		q = assemble(&view, messages, &response)
 	} else {
 		q = s.withoutShop(span, &view, messages)

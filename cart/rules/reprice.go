@@ -32,6 +32,9 @@ type PriceCheck struct {
 	// UnknownLimits has the canonical SKUs of the lines that need no price from the shop's endpoint, and for which it has
 	// not responded. It is set only if texts is false.
 	UnknownLimits []string
+	// UnconfirmedLimits has the lines for which SalesLimits has only the last known limit, because the shop's endpoint has
+	// not responded. It is set only with [Catalogs.KeepPrices], and if texts is false.
+	UnconfirmedLimits []LineID
 }
 
 // UnavailableLine is a line whose quantity the catalog does not allow.
@@ -64,7 +67,9 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 			continue
 		}
 		p := c.product(currency, l.Key)
-		c.limitSales(&check, l.Key, &p)
+		if p.source != unanswered {
+			c.limitSales(&check, l.Key, &p)
+		}
 		if err := c.checkQuantity(s, &p, l.Key, quantity, shared); err != nil {
 			check.Unavailable = append(check.Unavailable, UnavailableLine{lineViewOf(l, quantity), *err})
 		}

@@ -62,6 +62,9 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 	case p.source != unanswered:
 		c.limitSales(check, key, &p)
 	case forDisplay:
+	case p.limited && c.KeepPrices:
+		c.limitSales(check, key, &p)
+		check.UnconfirmedLimits = append(check.UnconfirmedLimits, lineIDOf(key))
 	case p.limited:
 		check.Unanswered = true
 	default:
@@ -70,9 +73,9 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 	}
 }
 
-// limitSales records the sales limit of the line with the given key, if it is known to have one.
+// limitSales records the sales limit of the line with the given key, if it has one.
 func (c Catalogs) limitSales(check *PriceCheck, key string, of *product) {
-	if !of.limited || of.source == unanswered {
+	if !of.limited {
 		return
 	}
 	sku, _ := splitKey(key)
