@@ -36,6 +36,50 @@ for (const [layout, row] of Object.entries({
   });
 }
 
+const mug = '<cartd-add sku="MUG" quiet></cartd-add>';
+const three = '<input name="quantity" type="number" value="3">';
+const large = '<select name="options.size"><option>M<option selected>L</select>';
+const radios = '<input type="radio" name="options.size" value="M"><input type="radio" name="options.size" value="L" checked>';
+const hidden = (name, value) => `<input type="hidden" name="${name}" value="${value}">`;
+const anyProduct = '<cartd-add quiet></cartd-add>';
+const engraving = '<input name="options.text" value="Hi">';
+
+/** Adds with the last button of a form, in which each part has an element of its own. */
+const testLastButton = (name, parts, line) => inBrowser(name, desktop, async (page) => {
+  await open(page, `<form>${parts.map((part) => `<div>${part}</div>`).join('')}</form>`);
+  await button(page, 'Add to cart').last().click();
+  await expectLines(page, [line]);
+});
+
+for (const [name, [parts, line]] of Object.entries({
+  'a select': [[large + three + mug, mug], '3 MUG L'],
+  'radio buttons': [[radios + three + mug, mug], '3 MUG L'],
+  'a field for the SKU': [[hidden('sku', 'MUG') + three + anyProduct, anyProduct], '3 MUG'],
+  'a quantity of its own': [[large + three + mug, hidden('quantity', 2) + mug], '2 MUG L'],
+  'a fixed quantity': [[large + three + mug, '<cartd-add sku="MUG" quantity="2" quiet></cartd-add>'], '2 MUG L'],
+  'another product between': [[large + three + mug, `${engraving}<cartd-add sku="SENCHA"></cartd-add>`, mug], '3 MUG L'],
+})) {
+  testLastButton(`a second button for a product reads the form, with ${name}`, parts, line);
+}
+
+for (const [name, [parts, line]] of Object.entries({
+  'the sku attribute': [[`${engraving}${three}<cartd-add sku="SENCHA"></cartd-add>`, mug], '1 MUG'],
+  'the options attribute': [[`${three}<cartd-add sku="MUG" options='{"size":"L"}'></cartd-add>`, mug], '1 MUG'],
+  'a field for the SKU': [[hidden('sku', 'SENCHA') + engraving + three + anyProduct, hidden('sku', 'MUG') + anyProduct], '1 MUG'],
+  'a field for an option': [[hidden('options.size', 'M') + engraving + three + mug, hidden('options.size', 'L') + mug], '1 MUG L'],
+  'having an option': [[hidden('options.size', 'M') + three + mug, hidden('options.size', 'L') + three + mug, mug], '1 MUG'],
+})) {
+  testLastButton(`rows of an order list that differ in ${name} share no fields`, parts, line);
+}
+
+inBrowser('a second button checks the required fields, and Enter adds once', desktop, async (page) => {
+  await open(page, `<form><div><input name="options.text" required>${three}${mug}</div><div>${mug}</div></form>`);
+  await button(page, 'Add to cart').last().click();
+  await page.locator('[name="options.text"]:focus').fill('Hi');
+  await page.keyboard.press('Enter');
+  await expectLines(page, ['3 MUG Hi']);
+});
+
 inBrowser('Enter adds, the new line is in view, and a refusal names its product', { ...smallPhone, expected: /\b422\b/ }, async (page) => {
   await open(page, `<form><input name="options.text"><input name="quantity" type="number" value="1"><cartd-add sku="MUG"></cartd-add></form>
     <cartd-add sku="KETTLE" preview-title="Pouring kettle">Kettle</cartd-add><cartd-count></cartd-count><cartd-cart checkout-url="/pay"></cartd-cart>`);

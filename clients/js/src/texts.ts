@@ -116,10 +116,13 @@ function withTitle(text: string, { line_item_id }: Facts, options: TextOptions):
   return line ? render(['general.line'], { title: line.title ?? line.sku, text }, options)! : text;
 }
 
+/** Reports whether a message is cartd's early warning about a sales limit. A shop may use the same code, but never `available`. */
+export const isLimitWarning = ({ code, available }: QuoteMessage): boolean => code === 'sales_limit_exceeded' && available !== undefined;
+
 /** Returns a quote's message as plain text for the shopper. A code that has no text keeps the shop's own `detail`. */
 export function describeMessage(message: QuoteMessage, options: TextOptions = {}): string {
   // The early warning about a sales limit shares the texts of the rejection.
-  const names = message.code === 'sales_limit_exceeded' ? [message.code, 'hold_unavailable'] : [message.code];
+  const names = isLimitWarning(message) ? [message.code, 'hold_unavailable'] : [message.code];
   const text = render(names.flatMap((name) => keysOf(name, casesOf(message))), message, options);
   return withTitle(text ?? message.detail, message, options);
 }

@@ -27,6 +27,14 @@ test('a shortage names its line, at the opening and at the payment', () => {
   assert.equal(describeProblem({ type: '/problems/hold-unavailable', ...shortage }, { lines }), text);
 });
 
+test("only cartd's own warning about a sales limit reads like a shortage", () => {
+  const message = { code: 'sales_limit_exceeded', detail: 'Two per household, please.' };
+  for (const fields of [{}, { line_item_id: 'a' }, { discount_code: 'GIFT' }]) assert.equal(describeMessage({ ...message, ...fields }), message.detail);
+  assert.equal(describeMessage({ ...message, available: 0 }), 'Sorry, that is sold out.');
+  assert.equal(describeMessage({ ...message, available: 2 }), 'Sorry, we have only 2 of those.');
+  assert.equal(describeMessage(message, { texts: { sales_limit_exceeded: 'Two each.' } }), 'Two each.');
+});
+
 test("a translation also replaces special cases, and the shop's own messages keep their detail", () => {
   const german = { locale: 'de', texts: { price_changed: 'Jetzt {now}.', 'validation-failed': 'Ungültig.', closed: 'Geschlossen.' } };
   assert.equal(describeMessage({ code: 'price_changed', was: euros(100), now: euros(150) }, german), 'Jetzt 1,50\u00a0€.');

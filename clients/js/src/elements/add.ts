@@ -3,7 +3,7 @@ import { findLine, isSavedForLater, savedForLater } from '../lines.js';
 import { lineKey } from '../overlay.js';
 import { describeProblem } from '../texts.js';
 import type { LineItemAdd, Preview, Problem } from '../types.js';
-import { belongsToAnotherAdd, entriesOf, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
+import { entriesOf, foreignControls, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 
@@ -84,8 +84,7 @@ export class AddElement extends CartdElement {
   /** Divides the form's controls into those for this product, and those for another <cartd-add>. */
   #controls(): { own: Control[]; foreign: Control[] } {
     const all = Array.from(this.#form?.elements ?? []) as Control[];
-    const isShared = this.#form?.querySelectorAll('cartd-add')[1];
-    const foreign = isShared ? all.filter((control) => belongsToAnotherAdd(control, this)) : [];
+    const foreign = this.#form ? foreignControls(this.#form, this) : [];
     return { own: all.filter((control) => !foreign.includes(control)), foreign };
   }
 

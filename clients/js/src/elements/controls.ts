@@ -32,7 +32,7 @@ export function needsImplicitSubmit(control: Control): boolean {
 }
 
 /** Reports whether a control is closer to another <cartd-add> than to `add`. One that is equally close to both is shared. */
-export function belongsToAnotherAdd(control: Control, add: Element): boolean {
+function belongsToAnotherAdd(control: Control, add: Element): boolean {
   let scope: Element | null = control;
   while (scope && !scope.querySelector('cartd-add')) scope = scope.parentElement;
   if (!scope?.contains(add)) return true;
@@ -43,6 +43,38 @@ export function belongsToAnotherAdd(control: Control, add: Element): boolean {
   if (isAdd(sequence[0])) sequence.reverse();
   const rows = sequence.filter((element, i) => !isAdd(element) && isAdd(sequence[i + 1]));
   return rows.length > 1 && sequence.slice(sequence.indexOf(control)).find(isAdd) !== add;
+}
+
+const hasName = (controls: Control[], name: string): boolean => !!name && controls.some((control) => control.name === name);
+
+const selectsProduct = (name: string): boolean => /^(sku$|options\.)/.test(name);
+
+/**
+ * Returns the controls of a form that are only for other <cartd-add> elements than `add`. A second button for the same product,
+ * as in a sticky bar, takes the fields that it lacks from the first.
+ */
+export function foreignControls(form: HTMLFormElement, add: Element): Control[] {
+  const others = findAll(form, 'cartd-add').filter((other) => other !== add);
+  if (!others.length) return [];
+  const all = Array.from(form.elements) as Control[];
+  const foreign = all.filter((control) => belongsToAnotherAdd(control, add));
+  const own = all.filter((control) => !foreign.includes(control));
+  const isRowOfList = foreign.some(({ name }) => selectsProduct(name) && hasName(own, name));
+  if (isRowOfList) return foreign;
+
+  const agrees = (other: Element, attribute: string) => other.getAttribute(attribute) === add.getAttribute(attribute);
+  const twins = others.filter((other) => agrees(other, 'sku') && agrees(other, 'options'));
+  const fieldsOf = (twin: Element) => foreign.filter((control) => !belongsToAnotherAdd(control, twin));
+  const selectors = twins.flatMap((twin) => fieldsOf(twin).find(({ name }) => selectsProduct(name)) ?? []);
+  const twinsAreRows = new Set(selectors).size > 1;
+  if (twinsAreRows) return foreign;
+
+  const borrowed = twins.flatMap((twin) => {
+    const hasOwnQuantity = add.hasAttribute('quantity') && !agrees(twin, 'quantity');
+    const missing = fieldsOf(twin).filter(({ name }) => !hasName(own, name));
+    return hasOwnQuantity ? missing.filter(({ name }) => name !== 'quantity') : missing;
+  });
+  return foreign.filter((control) => !borrowed.includes(control));
 }
 
 /**

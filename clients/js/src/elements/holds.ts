@@ -1,4 +1,5 @@
 // Only opening a checkout reports `hold_unavailable`. Later quotes lack the message, although nothing is resolved.
+import { isLimitWarning } from '../texts.js';
 import type { CurrentCart, Problem, QuoteMessage } from '../types.js';
 
 const unitsOf = (cart: CurrentCart, sku: string): number =>
@@ -21,7 +22,7 @@ export function unresolvedHolds(rejection: Problem | undefined, now: CurrentCart
 }
 
 /** Reports whether a quote's message adds nothing to the result of `unresolvedHolds`. */
-export function repeatsHold({ code, line_item_id }: QuoteMessage, holds: QuoteMessage[]): boolean {
-  if (code === 'sales_limit_exceeded') return holds.some((hold) => hold.line_item_id === line_item_id);
-  return code === 'hold_unavailable';
+export function repeatsHold(message: QuoteMessage, holds: QuoteMessage[]): boolean {
+  if (isLimitWarning(message)) return holds.some((hold) => hold.line_item_id === message.line_item_id);
+  return message.code === 'hold_unavailable';
 }
