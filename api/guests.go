@@ -33,6 +33,7 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 	noteAffected(w, data.carts, data.checkouts)
 	b := appendString([]byte(`{"email":`), email)
 	b = s.appendExported(b, data)
+	b = appendAnyIDs(b, `,"same_address_checkout_ids":`, guest.IDsOf(found.SameAddress))
 	b = appendList(append(b, `,"events":`...), found.Reminders, appendReminder)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
@@ -44,7 +45,8 @@ func appendReminder(b []byte, r privacy.Reminder) []byte {
 	return append(b, '}')
 }
 
-// eraseGuest permanently erases the data that exportGuest returns, and its copies in carts that are now another guest's.
+// eraseGuest permanently erases the data that exportGuest returns, its copies in carts that are now another guest's, and
+// the unpaid checkouts with the same address.
 func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	parameters := parseQuery(r, "email", eraseOptions)
 	email := parameters.email()

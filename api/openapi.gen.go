@@ -604,6 +604,10 @@ type GuestExport struct {
 	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
 
+	// SameAddressCheckoutIDs Checkouts that lack the guest's email, but share a cart and an address with one of hers, and have no payment
+	// attempt. They are erased with her, but not exported, because they may be another person's. Absent if there are none.
+	SameAddressCheckoutIDs []string `json:"same_address_checkout_ids,omitempty"`
+
 	// UncertainCartIDs Like `uncertain_checkout_ids`, for carts.
 	UncertainCartIDs []string `json:"uncertain_cart_ids,omitempty"`
 

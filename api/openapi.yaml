@@ -1588,8 +1588,8 @@ paths:
       description: |
         Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
         metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-        checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
-        uncertain is left unchanged.
+        checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
+        the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
 
         If the response is not 204, retry the request to finish the erasure.
 
@@ -3297,6 +3297,13 @@ components:
           description: The undelivered `cart.abandoned` events. Other events store no data beyond their checkout.
           type: array
           items: {$ref: '#/components/schemas/QueuedEvent'}
+        same_address_checkout_ids:
+          description: |
+            Checkouts that lack the guest's email, but share a cart and an address with one of hers, and have no payment
+            attempt. They are erased with her, but not exported, because they may be another person's. Absent if there are none.
+          type: array
+          items: {type: string}
+          x-go-name: SameAddressCheckoutIDs
         uncertain_checkout_ids:
           description: Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none.
           type: array

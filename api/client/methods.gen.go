@@ -460,8 +460,8 @@ func (r EraseGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode 
 //
 // Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
 // metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-// checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
-// uncertain is left unchanged.
+// checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
+// the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
 //
 // If the response is not 204, retry the request to finish the erasure.
 //

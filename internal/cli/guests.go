@@ -75,6 +75,7 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
 	warnOfKeptOptions(cmd.ErrOrStderr(), response.header)
+	warnOfRemaining(cmd.ErrOrStderr(), response.header, matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is erased\n", printable(email))
 	return err
 }
@@ -95,6 +96,7 @@ func review(cmd *cobra.Command, c *apiClient, email string) (export json.RawMess
 	if err := printMatches(cmd.ErrOrStderr(), matches); err != nil {
 		return nil, nil, err
 	}
+	warnOfSameAddress(cmd.ErrOrStderr(), matches.SameAddressCheckoutIDs)
 	warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
 	return export, matches, nil
 }

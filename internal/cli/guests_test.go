@@ -26,6 +26,7 @@ func TestGuests(t *testing.T) {
 		{"no match", "erase", "", `{}`, 0, "", "", "no guest"},
 		{"older node", "erase --yes", "", "", 1, "", "", "too old"},
 		{"uncertain", "erase", "n\n", `{"carts":[{}],"uncertain_checkout_ids":["u1"]}`, 1, "", "", "cartd checkouts show u1"},
+		{"same address", "erase", "n\n", `{"carts":[{}],"same_address_checkout_ids":["s1"]}`, 1, "", "", "cartd checkouts show s1"},
 		{"undelivered", "erase", "n\n", `{"checkouts":[{}],"undelivered_checkout_ids":["u2"]}`, 1, "", "", "addresses:\n  u2\n\nErase"},
 		{"export", "export", "yes\n", found, 0, "", `"id": "c1"`, "c1"},
 		{"export declined", "export", "n\n", found, 1, "", "", "c1"},
@@ -53,5 +54,32 @@ func TestGuests(t *testing.T) {
 				t.Errorf("got exit code %d, the erasure %q, and\n%s%s", code, erased, &stdout, &stderr)
 			}
 		})
+	}
+}
+
+func TestErasureNamesWhatStaysUncertain(t *testing.T) {
+	const export = `{"carts":[{}],"uncertain_checkout_ids":["u1","u2"],"uncertain_cart_ids":["c1"]}`
+	for header, want := range map[string]string{
+		"":            "",
+		"u1, c1":      "  cartd checkouts erase u1\n  DELETE /v1/carts/c1\n",
+		"opened-late": "  cartd checkouts erase opened-late\n",
+		"u1, ...":     "  cartd checkouts erase u1\n  cartd checkouts erase u2\n  DELETE /v1/carts/c1\n",
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodDelete {
+				w.Header().Set("Cart-Uncertain", header)
+				w.WriteHeader(http.StatusNoContent)
+				return
+			}
+			fmt.Fprint(w, export)
+		}))
+		var stdout, stderr bytes.Buffer
+		code := runWithStreams(t.Context(), []string{"guests", "erase", "--yes", "a@shop.example", "--url", server.URL}, nil, nil, &stdout, &stderr)
+		server.Close()
+		_, notice, _ := strings.Cut(stderr.String(), "were not erased")
+		_, got, _ := strings.Cut(notice, ":\n")
+		if code != 0 || stdout.String() != "a@shop.example is erased\n" || got != want {
+			t.Errorf("%q: got exit code %d and\n%s%s\nwant the advice\n%s", header, code, &stdout, &stderr, want)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -18,6 +19,40 @@ func warnOfUncertain(w io.Writer, checkouts, carts []string) {
 	}
 	for _, id := range carts {
 		fmt.Fprintln(w, "  cartd carts show", printable(id))
+	}
+}
+
+// warnOfSameAddress lists the checkouts that a guest's erasure covers, although her export does not.
+func warnOfSameAddress(w io.Writer, checkouts []string) {
+	if len(checkouts) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nThese unpaid checkouts have the guest's address, but not the email. An erasure covers them, but an export does not:")
+	for _, id := range checkouts {
+		fmt.Fprintln(w, "  cartd checkouts show", printable(id))
+	}
+}
+
+// warnOfRemaining says how to erase the uncertain checkouts and carts that an erasure has left, according to the headers of its
+// response. The lists come from its preview. They show which ids are carts, and complete a header that was cut short.
+func warnOfRemaining(w io.Writer, header http.Header, checkouts, carts []string) {
+	named := header.Get("Cart-Uncertain")
+	if named == "" {
+		return
+	}
+	named, cutShort := strings.CutSuffix(named, ", ...")
+	ids := strings.Split(named, ", ")
+	if cutShort {
+		unnamed := slices.DeleteFunc(slices.Concat(checkouts, carts), func(id string) bool { return slices.Contains(ids, id) })
+		ids = append(ids, unnamed...)
+	}
+	fmt.Fprintln(w, "These were not erased, because they may be another person's. If one is this person's, erase it with its command or request:")
+	for _, id := range ids {
+		if slices.Contains(carts, id) {
+			fmt.Fprintln(w, "  DELETE /v1/carts/"+printable(id))
+		} else {
+			fmt.Fprintln(w, "  cartd checkouts erase", printable(id))
+		}
 	}
 }
 

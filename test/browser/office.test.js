@@ -184,6 +184,24 @@ inBrowser('the preview of an erasure lists an uncertain order, which staff can e
   assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${uncertain}`)), /Lindenstraße/);
 });
 
+inBrowser('the preview of an erasure lists an unpaid checkout with the guest’s address', desktop, async (page) => {
+  const cart = await fillCart({ shipping_address: address });
+  const { context } = await backEnd('GET', `/v1/carts/${cart}`);
+  const { body: unpaid } = await backEnd('POST', `/v1/carts/${cart}/checkout`, undefined, { 'Cart-Context': context });
+  await backEnd('PATCH', `/v1/carts/${cart}`, { email: 'rosa@example.com' });
+  await complete(await startPayment(cart, 'pi_12'), 'A-1051');
+
+  await signIn(page, keys.admin);
+  await search(page, 'rosa@example.com');
+  await click(page, 'Erase');
+  await page.getByRole('group', { name: 'Same address' }).getByRole('link', { name: unpaid.id }).waitFor();
+  await checkAccessibility(page, 'office-same-address');
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the guest');
+  await expectText(page.getByRole('status'), /The guest was erased\./);
+  assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${unpaid.id}`)), /Lindenstraße/);
+});
+
 inBrowser('abandoned carts are paged, and summed by currency', desktop, async (page) => {
   const line = { sku: 'TEA', unit_price: { amount: 500, currency: 'JPY' } };
   await backEnd('POST', '/v1/carts', { currency: 'USD' });

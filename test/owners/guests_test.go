@@ -3,6 +3,7 @@ package owners
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,9 +21,10 @@ const (
 	anonymous   exception = "A guest who gave no email is not found."
 	login       exception = "A login gives the customer the guest cart and its checkouts."
 	openOptions exception = "Any other checkout keeps its options"
+	sameAddress exception = "So an uncertain checkout without a payment attempt is erased with her if one of her own checkouts on that cart has the same address."
 )
 
-var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions}
+var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions, sameAddress}
 
 func TestExceptionsAreInTheManual(t *testing.T) {
 	pages := testutil.ReadFile(t, "docs/api.md") + testutil.ReadFile(t, "docs/back-office.md")
@@ -59,6 +61,9 @@ var rareHistories = [][]visit{
 	{{"ann", "email+street", "pays"}, {"bob", "email+street", "leaves"}, {"ann", "", "erased"}, {"ann", "email", "orders"}},
 	// A line is being paid without an email, and is then in a checkout with one.
 	{{"ann", "street", "pays"}, {"ann", "email", "leaves"}, {"ann", "street", "pays"}, {"ann", "email", "opens"}},
+	// An unpaid checkout has the address of an order: the same guest's without an email, and another guest's.
+	{{"ann", "street", "opens"}, {"ann", "email", "orders"}},
+	{{"ann", "email+street", "orders"}, {"bob", "email", "opens"}, {"ann", "email", "pays"}},
 }
 
 func TestGuestHistories(t *testing.T) {
@@ -112,6 +117,7 @@ type visited struct {
 	checkout string // its id, or empty
 	offer    string // the checkout as it was opened
 	erased   bool   // the person has been erased since
+	taken    bool   // its checkout was erased with the other person, whose address it had
 }
 
 func (v *visited) hasEmail() bool { return strings.HasPrefix(v.enters, "email") }
@@ -211,6 +217,7 @@ func (b *browser) export(who string) (text string, all api.GuestExport) {
 		text += w.Body.String()
 		all.Carts, all.Checkouts = append(all.Carts, one.Carts...), append(all.Checkouts, one.Checkouts...)
 		all.UncertainCheckoutIDs = append(all.UncertainCheckoutIDs, one.UncertainCheckoutIDs...)
+		all.SameAddressCheckoutIDs = append(all.SameAddressCheckoutIDs, one.SameAddressCheckoutIDs...)
 	}
 	return text, all
 }
@@ -251,13 +258,43 @@ func (b *browser) checkExport(who string) {
 		}
 		sawLogin := b.loggedIn("ann", v.cart) || b.loggedIn("bob", v.cart)
 		if v.who == who && v.hasEmail() {
-			b.fail("missing", who+"'s export lacks a checkout", excuse{login, b.loggedIn(other(who), v.cart)})
+			b.fail("missing", who+"'s export lacks a checkout", excuse{login, b.loggedIn(other(who), v.cart)}, excuse{sameAddress, v.taken})
 		}
 		foundOnCart := slices.ContainsFunc(b.visits, func(own *visited) bool { return own.cart == v.cart && has(own) })
-		if !v.hasEmail() && foundOnCart && !slices.Contains(export.UncertainCheckoutIDs, v.checkout) {
+		list := export.UncertainCheckoutIDs
+		if b.goesWith(who, v) {
+			list = export.SameAddressCheckoutIDs
+		}
+		if !v.hasEmail() && foundOnCart && !slices.Contains(list, v.checkout) && !b.isErased(v) {
 			b.fail("unlisted", who+"'s export does not list a checkout without an email", excuse{login, sawLogin})
 		}
 	}
+}
+
+// isErased reports whether the checkout of a visit without an email has lost its address.
+func (b *browser) isErased(v *visited) bool { return v.then == "opens" && b.streetOf(v) == "" }
+
+var streetField = regexp.MustCompile(`"line1":"[^"]+"`)
+
+// streetOf returns the street that a visit's checkout has now, if any.
+func (b *browser) streetOf(v *visited) string { return streetField.FindString(b.checkout(v.checkout)) }
+
+// goesWith reports whether the exception sameAddress gives the checkout of v to a person.
+func (b *browser) goesWith(who string, v *visited) bool {
+	if v.then != "opens" || b.streetOf(v) == "" {
+		return false
+	}
+	hasEmailOf := func(who string, at *visited) bool {
+		return at.cart == v.cart && strings.Contains(b.checkout(at.checkout), b.email(who))
+	}
+	if v.hasEmail() {
+		hasOrder := slices.ContainsFunc(b.visits, func(order *visited) bool { return order.then != "opens" && hasEmailOf(v.who, order) })
+		usesCart := strings.Contains(b.stored([]string{v.cart}), b.email(v.who))
+		if v.who == who || hasOrder || usesCart { // its owner is certain
+			return false
+		}
+	}
+	return slices.ContainsFunc(b.visits, func(own *visited) bool { return hasEmailOf(who, own) && b.streetOf(own) == b.streetOf(v) })
 }
 
 // eraseKeptOptions erases the options that a person's earlier erasures kept, from the checkouts that have been completed since.
@@ -277,6 +314,7 @@ func (b *browser) checkErasure(who string) {
 	for _, v := range others {
 		before[v.checkout] = b.checkout(v.checkout)
 	}
+	goWithHer := slices.DeleteFunc(slices.Clone(b.visits), func(v *visited) bool { return !b.goesWith(who, v) })
 	cartsBefore := b.stored(b.carts)
 	for _, path := range b.paths(who) {
 		if kept := b.do("DELETE", path+"erase_options=true", "").Header().Get("Cart-Options-Kept"); kept != "" {
@@ -288,7 +326,15 @@ func (b *browser) checkErasure(who string) {
 
 	for _, v := range others {
 		if v.checkout != "" && b.checkout(v.checkout) != before[v.checkout] {
-			b.fail("destroyed", "erasing "+who+" changed the other's checkout", excuse{login, b.loggedIn(who, v.cart)})
+			b.fail("destroyed", "erasing "+who+" changed the other's checkout",
+				excuse{login, b.loggedIn(who, v.cart)}, excuse{sameAddress, slices.Contains(goWithHer, v)})
+		}
+	}
+	for _, v := range goWithHer {
+		if b.streetOf(v) == "" {
+			v.taken = v.who != who
+		} else {
+			b.fail("remains", "an unpaid checkout has "+who+"'s address", excuse{login, b.loggedIn(other(who), v.cart)})
 		}
 	}
 	if last := b.visits[len(b.visits)-1]; last.who != who && !last.erased {
@@ -319,8 +365,9 @@ func (b *browser) checkGone(v *visited, carts string) {
 			if strings.Contains(now, text) {
 				isOpenEngraving := strings.Contains(text, "engraving") && !isCompleted(now)
 				wasNamed := slices.Contains(b.keptOptions[v.who], holder.checkout)
+				wasNamedToOther := holder.taken && slices.Contains(b.keptOptions[other(v.who)], holder.checkout)
 				b.fail("remains", "a checkout has "+text, excuse{submitted, holder.who != v.who}, excuse{anonymous, !holder.hasEmail()},
-					excuse{openOptions, isOpenEngraving && wasNamed}, takenByLogin)
+					excuse{openOptions, isOpenEngraving && (wasNamed || wasNamedToOther)}, takenByLogin)
 			}
 		}
 	}

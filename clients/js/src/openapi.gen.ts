@@ -913,8 +913,8 @@ export interface paths {
          * Erase a guest
          * @description Permanently erases the carts and events of the guest's export. Its checkouts lose their email, addresses, note and
          *     metadata, even if a payment is pending. The record of what was sold remains. A cart that also has another person's
-         *     checkout, or is now another person's, is kept, and loses only the guest's details and lines. Data whose owner is
-         *     uncertain is left unchanged.
+         *     checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
+         *     the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
          *
          *     If the response is not 204, retry the request to finish the erasure.
          *
@@ -1585,6 +1585,11 @@ export interface components {
             checkouts: components["schemas"]["Checkout"][];
             /** @description The undelivered `cart.abandoned` events. Other events store no data beyond their checkout. */
             events: components["schemas"]["QueuedEvent"][];
+            /**
+             * @description Checkouts that lack the guest's email, but share a cart and an address with one of hers, and have no payment
+             *     attempt. They are erased with her, but not exported, because they may be another person's. Absent if there are none.
+             */
+            same_address_checkout_ids?: string[];
             /** @description Checkouts that may be this person's or another's. They are neither exported nor erased. Absent if there are none. */
             uncertain_checkout_ids?: string[];
             /** @description Like `uncertain_checkout_ids`, for carts. */

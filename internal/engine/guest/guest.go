@@ -32,6 +32,9 @@ type Data struct {
 	Reminders []privacy.Reminder
 	Uncertain privacy.IDs // neither exported nor erased
 
+	// SameAddress is erased, but not exported. See [privacy.GuestShare].
+	SameAddress []*checkout.Checkout
+
 	exclusive []rules.ID     // the carts, stored or purged, that can be erased whole
 	parts     []store.Listed // the guest's parts of the other carts
 }
@@ -45,8 +48,16 @@ func (d Data) Affected() (ids privacy.IDs) {
 	for _, c := range d.parts {
 		ids.Carts = append(ids.Carts, c.ID)
 	}
-	for _, c := range d.Checkouts {
+	for _, c := range slices.Concat(d.Checkouts, d.SameAddress) {
 		ids.Carts, ids.Checkouts = append(ids.Carts, c.Cart), append(ids.Checkouts, rules.ID(c.ID))
+	}
+	return ids
+}
+
+// IDsOf returns the ids of checkouts.
+func IDsOf(checkouts []*checkout.Checkout) (ids []rules.ID) {
+	for _, c := range checkouts {
+		ids = append(ids, rules.ID(c.ID))
 	}
 	return ids
 }
@@ -86,6 +97,9 @@ func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
 		if slices.Contains(share.Checkouts, rules.ID(own.ID)) {
 			d.Checkouts = append(d.Checkouts, own)
 		}
+		if slices.Contains(share.SameAddress, rules.ID(own.ID)) {
+			d.SameAddress = append(d.SameAddress, own)
+		}
 	}
 	d.Uncertain.Carts = append(d.Uncertain.Carts, share.Uncertain.Carts...)
 	d.Uncertain.Checkouts = append(d.Uncertain.Checkouts, share.Uncertain.Checkouts...)
@@ -114,7 +128,7 @@ func (s Service) Erase(ctx context.Context, d Data, options bool, want store.Dur
 		return result, err
 	}
 	if options {
-		result.KeptOptions, err = s.eraseOptions(ctx, d.Checkouts)
+		result.KeptOptions, err = s.eraseOptions(ctx, slices.Concat(d.Checkouts, d.SameAddress))
 		if err != nil {
 			return result, err
 		}
@@ -158,7 +172,11 @@ func (s Service) eraseLedger(ctx context.Context, d Data) error {
 	if err := forEach(ctx, ledgerCalls, reminded, ledger.EraseReminders); err != nil {
 		return err
 	}
-	return ledger.Erase(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: d.Affected().Checkouts})
+	// These come first, because a repeat recognizes them by the addresses in the guest's own checkouts.
+	if err := ledger.Erase(ctx, privacy.IDs{Checkouts: IDsOf(d.SameAddress)}); err != nil {
+		return err
+	}
+	return ledger.Erase(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: IDsOf(d.Checkouts)})
 }
 
 // The numbers of concurrent calls. The ledger's few connections also serve sales.

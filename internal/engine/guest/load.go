@@ -145,13 +145,19 @@ func (r *record) history() privacy.GuestHistory {
 func factsOf(c *checkout.Checkout) privacy.Checkout {
 	facts := privacy.Checkout{
 		ID: rules.ID(c.ID), Cart: c.Cart, Customer: c.Customer, CreatedAt: c.CreatedAt, CompletedAt: c.CompletedAt,
-		Paying: c.Payment != nil && c.Payment.State == checkout.PaymentPending,
-		Erased: c.Erased(),
+		Paying:    c.Payment != nil && c.Payment.State == checkout.PaymentPending,
+		Attempted: c.Payment != nil,
+		Erased:    c.Erased(),
+	}
+	for _, address := range []*rules.Address{c.ShippingAddress, c.BillingAddress} {
+		if address != nil {
+			facts.Addresses = append(facts.Addresses, *address)
+		}
 	}
 	if c.Email != nil {
 		facts.Email = *c.Email
 	}
-	hasAddress := c.Email != nil || c.ShippingAddress != nil || c.BillingAddress != nil
+	hasAddress := c.Email != nil || len(facts.Addresses) > 0
 	hasText := c.Note != nil || len(c.Metadata)+len(c.PrivateMetadata) > 0 || hasOptions(c)
 	for _, l := range c.Lines {
 		facts.Lines = append(facts.Lines, l.ID)

@@ -26,6 +26,9 @@ type GuestHistory struct {
 type GuestShare struct {
 	Checkouts []rules.ID
 	Uncertain IDs
+	// SameAddress has the unpaid checkouts that would be uncertain, but have an address of one of her own. They are erased,
+	// which costs another guest at most a new checkout. They are not exported, which could reveal that guest's data.
+	SameAddress []rules.ID
 
 	// Visible is the cart as the export shows it, or nil. Hides reports whether the cart has details that may be another's.
 	Visible *rules.State
@@ -51,6 +54,8 @@ func (h GuestHistory) Share(email Spellings) (share GuestShare) {
 		case c.Erased: // nothing is left to protect, but the cart may still have its details
 		case c.Blank && !c.isOrder() && owner == Uncertain:
 			continue
+		case owner == Uncertain && r.isUnpaidWithHerAddress(c):
+			share.SameAddress = append(share.SameAddress, c.ID)
 		case owner == Uncertain:
 			share.Uncertain.Checkouts = append(share.Uncertain.Checkouts, c.ID)
 			protected = true
@@ -137,6 +142,18 @@ func (r *guestRule) ownerOf(c Checkout) Owner {
 		return Other
 	}
 	return Uncertain // it may be her address with a typo
+}
+
+// isUnpaidWithHerAddress reports whether nobody has tried to pay for c, and one of the guest's own checkouts has one of its
+// addresses.
+func (r *guestRule) isUnpaidWithHerAddress(c Checkout) bool {
+	if c.Attempted || c.completed() {
+		return false
+	}
+	isInCheckout := func(a rules.Address) bool { return slices.Contains(c.Addresses, a) }
+	return slices.ContainsFunc(r.Checkouts, func(own Checkout) bool {
+		return slices.ContainsFunc(own.Addresses, isInCheckout) && r.ownerOf(own) == Own
+	})
 }
 
 // isConfirmed reports whether an email address is the cart's, or that of an order.

@@ -28,11 +28,13 @@ type Checkout struct {
 	OnCustomerCart bool // Cart is an id of Customer's own carts
 
 	// Only a [GuestHistory] needs these facts.
-	Email  string
-	Paying bool // a payment is pending
-	Erased bool // its personal data was erased
-	Blank  bool // it has neither personal data nor line options
-	Lines  []rules.LineID
+	Email     string
+	Addresses []rules.Address // for shipping and billing, as far as it has them
+	Attempted bool            // a payment attempt was started
+	Paying    bool            // a payment is pending
+	Erased    bool            // its personal data was erased
+	Blank     bool            // it has neither personal data nor line options
+	Lines     []rules.LineID
 }
 
 func (c Checkout) completed() bool { return !c.CompletedAt.IsZero() }

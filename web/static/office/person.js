@@ -17,6 +17,7 @@ import { Table } from './tables.js';
  * @property {Cart[]} carts
  * @property {Checkout[]} checkouts
  * @property {unknown[]} [events]
+ * @property {string[]} [same_address_checkout_ids]
  * @property {string[]} [uncertain_checkout_ids]
  * @property {string[]} [uncertain_cart_ids]
  * @property {string[]} [undelivered_checkout_ids]
@@ -72,6 +73,7 @@ function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { per
     <p><strong>${text(person.name)}</strong> has ${counted(carts.length, 'cart')} and ${counted(checkouts.length, 'checkout')}.</p>
     <${Table} rows=${rows} />
     <p class="hint">Emails are not verified. Check that these all belong to the person who asked.</p>
+    <${SameAddress} ids=${value.same_address_checkout_ids} />
     <${Uncertain} data=${value} />
     <${Form} person=${person} data=${value} />`;
 }
@@ -80,6 +82,18 @@ const countUncertain = (/** @type {PersonalData} */ data) => (data.uncertain_che
 
 const linkList = (/** @type {'cart' | 'checkout'} */ view, /** @type {string[]} */ ids = []) =>
   ids.map((id) => html`<li>${link(view, id, `${capital(view)} ${id}`)}</li>`);
+
+/** Lists the checkouts that a guest's erasure covers, although her export does not. */
+function SameAddress(/** @type {{ ids?: string[] }} */ { ids }) {
+  if (!ids) return null;
+  return html`
+    <div class="callout" role="group" aria-label="Same address">
+      <div>
+        <p><strong>These unpaid checkouts have the guest’s address, but not the email.</strong> An erasure covers them, but an export does not.</p>
+        <ul>${linkList('checkout', ids)}</ul>
+      </div>
+    </div>`;
+}
 
 /** Lists the records that are neither exported nor erased, because they may be another person's. */
 function Uncertain(/** @type {{ data: PersonalData }} */ { data }) {
