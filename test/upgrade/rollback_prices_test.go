@@ -11,11 +11,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeRollbackHeldPrice checks that this build and the latest release keep each other's held prices, and reprice
+// TestUpgradeRollbackHeldPrice checks that this build and a release keep each other's held prices, and reprice
 // other lines. It is not a story, because it changes the products file together with the release.
-func TestUpgradeRollbackHeldPrice(t *testing.T) {
-	t.Parallel()
-	previous, current := released.Latest().Program(t), currentProgram(t)
+func TestUpgradeRollbackHeldPrice(t *testing.T) { forReleasesSince(t, released.Fourth, testHeldPrice) }
+
+func testHeldPrice(t *testing.T, release released.Release) {
+	previous, current := release.Program(t), currentProgram(t)
 	m := harness.NewMerchant(t)
 	args := m.Args("--data-dir", t.TempDir())
 	d := &standalone{t: t}

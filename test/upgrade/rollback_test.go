@@ -17,11 +17,22 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeRollback checks that a shop that uses no new feature can roll back to the latest release. It upgrades all
-// nodes, rolls them back and upgrades them again. Every story begins before each of these steps, and continues after
-// each later step.
-func TestUpgradeRollback(t *testing.T) {
+// forReleasesSince runs a parallel subtest for first and for each later release.
+func forReleasesSince(t *testing.T, first released.Release, test func(*testing.T, released.Release)) {
 	t.Parallel()
+	for _, release := range released.Since(first) {
+		t.Run(release.Name(), func(t *testing.T) {
+			t.Parallel()
+			test(t, release)
+		})
+	}
+}
+
+// TestUpgradeRollback checks that a shop that uses no new feature can roll back to its release. It upgrades all nodes, rolls
+// them back and upgrades them again. Every story begins before each of these steps, and continues after each later step.
+func TestUpgradeRollback(t *testing.T) { forReleasesSince(t, released.Fourth, testRollback) }
+
+func testRollback(t *testing.T, release released.Release) {
 	for _, test := range []struct {
 		name   string
 		deploy func(t *testing.T, args []string) deployment
@@ -41,7 +52,7 @@ func TestUpgradeRollback(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			previous := released.Latest().Program(t)
+			previous := release.Program(t)
 			current := currentProgram(t)
 			s := &shop{t: t, Merchant: harness.NewMerchant(t), inbox: newInbox(t)}
 			d := test.deploy(t, s.Args(harness.ReceiveWebhooks(t, s.inbox.receive)...))
@@ -53,7 +64,7 @@ func TestUpgradeRollback(t *testing.T) {
 				{"rollback", previous},
 				{"second upgrade", current},
 			} {
-				for _, begin := range stories {
+				for _, begin := range storiesOf(release) {
 					sequels = append(sequels, begin(s))
 				}
 				t.Log(step.name)

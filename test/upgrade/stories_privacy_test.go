@@ -78,3 +78,23 @@ func (s *shop) guestIsErasedFromASharedCart() func() {
 		s.wantSold(p, 2)
 	}
 }
+
+// uncertainOrderSurvivesAnErasure has an order without an email on a guest's cart. The next release erases the guest.
+func (s *shop) uncertainOrderSurvivesAnErasure() func() {
+	p := s.openWith(s.node().Guest("EUR"), s.BackEnd, `{"shipping_address":{"name":"Max","country":"DE"}}`, opening)
+	s.payOnSecondAttempt(p)
+	s.awaitQuantities(p.cart, nil)
+	email := rand.Text() + "@shop.example"
+	s.node().Insist("PATCH", p.cart.Path(), `{"email":"`+email+`"}`, p.cart.As...)
+	erase := sync.OnceFunc(func() {
+		harness.Await(s.t, "the erasure names the order as uncertain", func() bool {
+			return s.succeed("DELETE", "/v1/guests?email="+email, "", s.Office...).Header.Get("Cart-Uncertain") == p.id
+		})
+	})
+	return func() {
+		erase()
+		if c := s.checkout(p); c.ShippingAddress == nil {
+			s.t.Errorf("the order %+v has lost its address", c)
+		}
+	}
+}

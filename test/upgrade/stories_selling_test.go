@@ -89,3 +89,50 @@ func (s *shop) quoteStaysOnScreen() func() {
 		s.succeed("POST", c.Path()+"/checkout", `{"quote_id":"`+*shown.ID+`"}`, headers...)
 	}
 }
+
+// paymentIsFoundByReference checks that each release finds a checkout by the references that either has stored.
+func (s *shop) paymentIsFoundByReference() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	var references []string
+	attempt := func() {
+		references = append(references, "pi_"+rand.Text())
+		n := len(references)
+		s.succeed("POST", p.path()+"/payments", "", s.BackEnd...)
+		s.succeed("PATCH", fmt.Sprint(p.path(), "/payments/", n), `{"reference":"`+references[n-1]+`"}`, s.BackEnd...)
+		s.failAttempt(p, n)
+	}
+	attempt()
+	return func() {
+		attempt()
+		for _, reference := range references {
+			if got := s.withReference(reference); !slices.Equal(got, []string{p.id}) {
+				s.t.Errorf("%s belongs to the checkouts %v, want %s", reference, got, p.id)
+			}
+		}
+	}
+}
+
+// losingPaymentIsRefunded checks that the next release asks for a refund if a failed attempt succeeds after another has paid.
+func (s *shop) losingPaymentIsRefunded() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.payOnSecondAttempt(p)
+	return func() {
+		s.wantSold(p, 2)
+		late := harness.Expect(s.t, http.StatusConflict, s.node(), "POST", p.path()+"/complete", `{"attempt":1}`, s.BackEnd...)
+		if !strings.Contains(string(late.Body), `"refund":true`) {
+			s.t.Errorf("the losing payment got %s, want a refund", late.Body)
+		}
+	}
+}
+
+// pendingPaymentIsAnObstacle checks that support sees a payment that the other release has started.
+func (s *shop) pendingPaymentIsAnObstacle() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.startAttempt(p, 1)
+	return func() {
+		obstacles := string(s.succeed("GET", p.cart.Path()+"/obstacles", "", s.Office...).Body)
+		if !strings.Contains(obstacles, "payment_in_progress") || !strings.Contains(obstacles, p.id) {
+			s.t.Errorf("got the obstacles %s, want the payment of %s", obstacles, p.id)
+		}
+	}
+}

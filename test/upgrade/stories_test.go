@@ -13,12 +13,28 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
 
 // A story is a use of the shop that spans a change of release. It makes its first requests and returns a sequel, which
-// is called after every later change. A story may use only features of the latest release.
+// is called after every later change.
 type story func(*shop) (sequel func())
+
+// storiesOf returns the stories that use only the features of a release.
+func storiesOf(release released.Release) []story {
+	if release == released.Fourth {
+		return stories
+	}
+	return slices.Concat(storiesSinceFifth, stories)
+}
+
+var storiesSinceFifth = []story{
+	(*shop).paymentIsFoundByReference,
+	(*shop).losingPaymentIsRefunded,
+	(*shop).pendingPaymentIsAnObstacle,
+	(*shop).uncertainOrderSurvivesAnErasure,
+}
 
 // The stories that leave work to the background come last, so that the nodes do it while the other sequels run.
 var stories = []story{

@@ -19,14 +19,17 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeTicketsOfCustomers checks that this build and the latest release accept each other's tickets for a JWT, and
+// TestUpgradeTicketsOfCustomers checks that this build and a release accept each other's tickets for a JWT, and
 // that a ticket's stream ends with its JWT after the upgrade.
 func TestUpgradeTicketsOfCustomers(t *testing.T) {
-	t.Parallel()
+	forReleasesSince(t, released.Fourth, testTicketsOfCustomers)
+}
+
+func testTicketsOfCustomers(t *testing.T, release released.Release) {
 	secret := strings.Repeat("s", 32)
 	args := slices.Concat(withoutDev, harness.TokenFlags("--jwt-secret-file", filetest.New(t, secret)),
 		[]string{"--customer-key-file", harness.NewKey(t)})
-	r := oddRegion(t, currentProgram(t), args, released.Latest().Program(t), args)
+	r := oddRegion(t, currentProgram(t), args, release.Program(t), args)
 
 	streamOf := func(at *harness.Process, customer string, ttl time.Duration) (path string) {
 		token, err := jwtauth.Sign([]byte(secret), "login", "carts", customer, ttl)

@@ -97,29 +97,38 @@ const (
 	throughout                              // on old and new nodes, at every step
 )
 
+type rollingUpgrade struct {
+	name            string
+	from, to        func(testing.TB) string
+	sameWire        bool // both speak the same protocol version, so no node is outdated
+	customers       customerSupport
+	route, encoding bool // try the future release's new route and new encoding
+}
+
+// rollingUpgrades returns the upgrades from each release to this build, and from all of them to a future release.
+func rollingUpgrades() []rollingUpgrade {
+	first := released.First
+	all := []rollingUpgrade{
+		{name: first.Name() + " to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
+		// Version 0.1.0 overwrites a row that it cannot decode, so this case omits the new encoding.
+		{name: first.Name() + " to future", from: first.Program, to: futureProgram, route: true},
+		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
+	}
+	for _, r := range released.Since(released.Second) {
+		sameWire := r.MaxWire == replication.MaxWire
+		all = append(all,
+			rollingUpgrade{name: r.Name() + " to current", from: r.Program, to: currentProgram, sameWire: sameWire, customers: throughout},
+			rollingUpgrade{name: r.Name() + " to future", from: r.Program, to: futureProgram, route: true, encoding: true},
+		)
+	}
+	return all
+}
+
 // TestUpgradeRolling upgrades three nodes one by one, then rolls one back and upgrades it again, while shoppers keep
 // writing.
 func TestUpgradeRolling(t *testing.T) {
 	t.Parallel()
-	first, second, third, fourth := released.First, released.Second, released.Third, released.Fourth
-	for _, test := range []struct {
-		name            string
-		from, to        func(testing.TB) string
-		sameWire        bool // both speak the same protocol version, so no node is outdated
-		customers       customerSupport
-		route, encoding bool // try the future release's new route and new encoding
-	}{
-		{name: "0.1.0 to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
-		// Version 0.1.0 overwrites a row that it cannot decode, so this case omits the new encoding.
-		{name: "0.1.0 to future", from: first.Program, to: futureProgram, route: true},
-		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == replication.MaxWire, customers: throughout},
-		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
-		{name: "third release to current", from: third.Program, to: currentProgram, sameWire: third.MaxWire == replication.MaxWire, customers: throughout},
-		{name: "third release to future", from: third.Program, to: futureProgram, route: true, encoding: true},
-		{name: "fourth release to current", from: fourth.Program, to: currentProgram, sameWire: fourth.MaxWire == replication.MaxWire, customers: throughout},
-		{name: "fourth release to future", from: fourth.Program, to: futureProgram, route: true, encoding: true},
-		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
-	} {
+	for _, test := range rollingUpgrades() {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			from, to := test.from(t), test.to(t)

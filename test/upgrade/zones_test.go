@@ -11,18 +11,23 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeRollingSixNodes upgrades a region in three zones from 0.4.0 while shoppers keep writing. Half of their requests
+// TestUpgradeRollingSixNodes upgrades a region in three zones while shoppers keep writing. Half of their requests
 // are forwarded, between all combinations of releases.
-func TestUpgradeRollingSixNodes(t *testing.T) {
-	t.Parallel()
+func TestUpgradeRollingSixNodes(t *testing.T) { forReleasesSince(t, released.Fourth, testSixNodes) }
+
+func testSixNodes(t *testing.T, release released.Release) {
 	const size = 6
 	argsOf := func(node int) []string {
-		return []string{"--zone", "zone-" + strconv.Itoa(node%3), "--drain-time", "200ms"}
+		args := []string{"--zone", "zone-" + strconv.Itoa(node%3), "--drain-time", "200ms"}
+		if release != released.Fourth {
+			args = append(args, "--durability", "zones=2")
+		}
+		return args
 	}
 	r := mixedRegion{harness.NewCluster(t, 0, pgtest.Start(t).URL)}
 	for i := range size {
 		r.Args = argsOf(i)
-		r.Nodes = append(r.Nodes, r.LaunchProgram(released.Fourth.Program(t), harness.FreeAddress(t)))
+		r.Nodes = append(r.Nodes, r.LaunchProgram(release.Program(t), harness.FreeAddress(t)))
 	}
 	r.AwaitLinked()
 	shoppers := harness.SendShoppers(t, r.Cluster)

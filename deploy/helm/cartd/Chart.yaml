@@ -2,4 +2,4 @@ apiVersion: v2
 name: cartd
 description: A region of cartd, the replicated shopping-cart service, on an existing PostgreSQL database
 type: application
-version: 0.5.0
+version: 0.6.0

@@ -12,8 +12,8 @@ import (
 // caller generates a program that compiles only as long as some packages keep all their exported names, with the same
 // types. It does not check the values of constants, or unkeyed struct literals.
 //
-// If the packages expose an internal type without an alias, the program imports it to check its members. Such a type must
-// therefore leave an alias behind if it moves.
+// If the packages expose an internal type without an alias, the program imports it to check its members. If its package moves,
+// add it to movedPackages.
 type caller struct {
 	mayGrow  []string                  // interfaces that may gain methods, so the program does not implement them
 	imports  map[string]string         // import names by path

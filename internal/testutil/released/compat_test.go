@@ -27,6 +27,15 @@ func mayGrow(r Release) []string {
 	return names
 }
 
+// movedPackages updates the paths of internal packages whose types appear in exported signatures. Outside programs can use
+// those types, but cannot import them, so the paths are not released.
+var movedPackages = strings.NewReplacer(
+	`"cartd/internal/additions"`, `"cartd/internal/engine/additions"`,
+	`"cartd/internal/hold"`, `"cartd/internal/engine/hold"`,
+	`"cartd/internal/logpos"`, `"cartd/internal/engine/logpos"`,
+	`"cartd/internal/privacy"`, `"cartd/internal/engine/privacy"`,
+)
+
 func TestCompat(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	module := output(t, ".", "go", "list", "-m") // "make module" changes the module path
@@ -35,7 +44,7 @@ func TestCompat(t *testing.T) {
 		current["cartd"+strings.TrimPrefix(p.Path(), module)] = p
 	}
 	for _, release := range All {
-		t.Run(release.Commit, func(t *testing.T) {
+		t.Run(release.Name(), func(t *testing.T) {
 			packages := importable(t, release.Sources(t))
 			checkExports(t, release, packages, module)
 			if unlisted := without(exportedNames("cartd", packages), listedNames(t)); len(unlisted) > 0 {
@@ -53,6 +62,7 @@ func TestCompat(t *testing.T) {
 // checkExports compiles a program that uses every name that a release's packages exported against the current module.
 func checkExports(t *testing.T, release Release, packages []*types.Package, module string) {
 	source := writeCaller(packages, mayGrow(release)...)
+	source = movedPackages.Replace(source)
 	source = strings.ReplaceAll(source, `"cartd/`, `"`+module+"/")
 	// The program must appear to be in the module, because it may import internal packages.
 	file := testutil.Path("cmd", "caller", "main.go")

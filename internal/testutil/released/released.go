@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 )
@@ -27,12 +28,26 @@ var (
 	Third = Release{Version: "0.3.0", Commit: "e1988ca", MaxWire: 4}
 	// Fourth adds holds, selections, quote ids, the search by email and the custom elements.
 	Fourth = Release{Version: "0.4.0", Commit: "b3fa6d2", MaxWire: 5}
+	// Fifth adds zones, availability, the search by a payment's reference, quote ids that cover codes, and queued files.
+	Fifth = Release{Version: "0.5.0", Commit: "5c6cc4a", MaxWire: 6}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth}
+	All = []Release{First, Second, Third, Fourth, Fifth}
 )
 
 // Latest returns the newest release, which is the one before this build.
 func Latest() Release { return All[len(All)-1] }
+
+// Name returns the version as the name of a subtest. That of the latest release ends in "-latest", so that the gate can
+// select it.
+func (r Release) Name() string {
+	if r == Latest() {
+		return r.Version + "-latest"
+	}
+	return r.Version
+}
+
+// Since returns r and all later releases.
+func Since(r Release) []Release { return All[slices.Index(All, r):] }
 
 // Sources returns a directory with the release's sources. It fails the test if the Git history lacks the commit.
 func (r Release) Sources(tb testing.TB) string {

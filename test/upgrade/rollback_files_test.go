@@ -1,0 +1,51 @@
+//go:build release
+
+package upgrade
+
+import (
+	"net/http"
+	"path/filepath"
+	"testing"
+
+	"cartd/api"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+)
+
+// TestUpgradeRollbackLedgerFiles checks that this build and a release take up the files that the other has left in its data
+// directory while the ledger was down: a recent sale, and an erasure that waits for the ledger.
+func TestUpgradeRollbackLedgerFiles(t *testing.T) {
+	forReleasesSince(t, released.Fifth, func(t *testing.T, release released.Release) {
+		ledger, dir := pgtest.Start(t), t.TempDir()
+		s := &shop{t: t, Merchant: harness.NewMerchant(t)}
+		d := &standalone{t: t, args: s.Args("--data-dir", dir, "--ledger-url", ledger.URL, "--database-lag", "5m")}
+		s.nodes = d.run(release.Program(t))
+		for _, next := range []string{currentProgram(t), release.Program(t)} {
+			deleted := s.open(s.node().Guest("EUR"), s.BackEnd)
+			s.startAttempt(deleted, 1) // only the queued erasure, and not the tombstone, reaches a checkout that is being paid
+			standby := ledger.Standby(t)
+			standby.Promote(t)
+			sold := s.open(s.node().Guest("EUR"), s.BackEnd)
+			s.payOnSecondAttempt(sold)
+
+			ledger.Stop(t)
+			harness.Expect(t, http.StatusNoContent, s.node(), "DELETE", deleted.cart.Path(), "", s.BackEnd...)
+			d.stop()
+			for _, pattern := range []string{"cartd-queued-*", "cartd-sales-*"} {
+				if files, _ := filepath.Glob(filepath.Join(dir, pattern)); len(files) == 0 {
+					t.Fatalf("the node has left no file %s", pattern)
+				}
+			}
+
+			ledger = standby // it lacks the sale
+			d = &standalone{t: t, args: s.Args("--data-dir", dir, "--ledger-url", ledger.URL, "--database-lag", "5m")}
+			s.nodes = d.run(next)
+			harness.Await(t, "the sale is in the ledger again", func() bool {
+				a := s.node().Must("GET", sold.path(), "", s.BackEnd...)
+				return a.Status == http.StatusOK && harness.Decode[api.Checkout](t, a).State == api.CheckoutStateCompleted
+			})
+			s.awaitErased(deleted, api.CheckoutStateOpen)
+		}
+	})
+}
