@@ -16,7 +16,7 @@ DIST     := dist
 SHARED_DIR ?= ../shared
 
 GO      := go
-LINTER  := $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
+LINTER  := $(CURDIR)/bin/golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
@@ -27,14 +27,17 @@ export TOOLS := $(TOOLS)
 # The slow tiers run programs that the test cache cannot see, so they disable it. make lint vets their code.
 E2E     := $(GO) test -tags e2e -count=1 -vet=off -timeout 30m
 RELEASE := $(GO) test -tags release -count=1 -vet=off -timeout 30m
-# This is for tests that CI runs at the lowest priority, where they can take as long as all other steps together.
-LOW_PRIORITY := -timeout 2h
 
 # go test starts packages in the order given. Starting these first keeps both cores busy until the end.
 SLOWEST := ./test/sim ./test/e2e/...
 
-# The release tier, in the order that CI runs it.
-RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade previous released compat mutation endure-short inputs module-check package-check deploy-check peers-check example-check
+# The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
+SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
+CHANGE_CHECKS  := race e2e-smoke compat inputs previous-short upgrade-latest released-latest
+RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni postgres-18 mutation \
+	fuzz-smoke endure-short example-check deploy-check peers-check module-check package-check
+# These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
+LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -54,7 +57,7 @@ run: ## run a node in development mode on 127.0.0.1:8080
 test: ## run the default tier: fast tests that need only Go
 	@$(GO) test $(PACKAGES)
 
-check: fmt-check lint generate-check test ## run the checks that every change must pass: format, linters, generated code, default tier
+check: fmt-check lint generate-check test ## run the quick checks: format, linters, generated code, default tier
 
 test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo unless you are root)
 	@.ci/deps
@@ -63,50 +66,50 @@ test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo
 tools-dir:
 	@echo '$(TOOLS)'
 
+source-checks:
+	@echo $(SOURCE_CHECKS)
+change-checks:
+	@echo $(CHANGE_CHECKS)
+release-checks:
+	@echo $(RELEASE_CHECKS)
+long-runs:
+	@echo $(LONG_RUNS)
+
 e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
 ifeq ($(PACKAGES),./...)
-	@$(E2E) $(SLOWEST) $$($(GO) list -tags e2e ./... | grep -v /test/browser)
+	@$(E2E) $(SLOWEST) $(filter-out %/test/browser,$(shell $(GO) list -tags e2e ./...))
 	@$(E2E) ./test/browser # alone, because Chromium needs both cores
 else
 	@$(E2E) $(PACKAGES)
 endif
 
-# At the small sizes, a package adds to the default tier only if it has tests that the default tier skips.
-WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(Long|InDefaultTier|SkipUnlessLong|Tool)\b|pgtest\.Start' | \
-	xargs grep -L '^//go:build release')))
+e2e-short: ## run every scenario of the end-to-end tier, with the default tier's repetitions
+	@TEST_SIZE=small $(MAKE) --no-print-directory e2e
 
-e2e-short: e2e-browser ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions
-	@TEST_SIZE=small $(E2E) $(SLOWEST) $(filter-out ./test/browser/,$(WITH_SLOW_TESTS))
+e2e-smoke: ## kill nodes and their database under load, and place an order in a browser (Linux, root, PostgreSQL, Chromium)
+	@$(MAKE) --no-print-directory chaos NEMESIS=kill,database-killed DURATION=4s LIGHT=1
+	@$(E2E) ./test/browser -run '^TestStaticShop$$/^(static|cart)$$'
 
 .PHONY: launch
 launch: ## send 5,000 shoppers after 50 units in two regions with cartload launch
 	@$(E2E) -v -run '^TestLaunch$$' ./test/e2e/selling
 
-# CI runs e2e-short in parts. The models never wait for a real clock, so they can run at the lowest priority.
-MODELS := ./test/sim/ ./cart/rules/ ./gossip/replication/
-e2e-models:
-	@TEST_SIZE=small $(E2E) $(LOW_PRIORITY) $(MODELS)
-
-# The other slow tests are left to make deploy-check and make race, unless the latter skips or shortens some in their package.
-NOT_ALL_IN_RACE = $(shell printf '%s\n' $(WITH_SLOW_TESTS) | grep -E '/($(SEQUENTIAL)|$(PROCESSES))/$$') \
-	$(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.Race|go:build.*race|/internal/harness"'))
-e2e-processes:
-	@TEST_SIZE=small $(E2E) ./test/e2e/... \
-		$(filter-out $(MODELS) ./test/browser/ ./test/deploy/,$(filter $(NOT_ALL_IN_RACE),$(WITH_SLOW_TESTS)))
-
-e2e-browser:
-	@TEST_SIZE=small $(E2E) ./test/browser
-
 ##@ Source code
 
-fmt: ## format the sources (gofumpt, goimports)
-	@$(LINTER) fmt ./...
+# The linter takes longer to compile than to run, and a third of that is inlining. `go tool` would ignore these flags.
+linter:
+	@$(GO) build -modfile=.ci/lint/go.mod -gcflags='all=-dwarf=false -l' -gcflags=std=-dwarf=false -o '$(LINTER)' \
+		github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
-fmt-check: ## fail if a source file is not formatted, and show the difference
-	@$(LINTER) fmt --diff ./...
+fmt: linter ## format the sources (gofumpt, goimports)
+	@'$(LINTER)' fmt ./...
 
-lint: ## run the linters configured in .golangci.yml, and the checks in test/style
-	@$(LINTER) run ./...
+fmt-check: linter ## fail if a source file is not formatted, and show the difference
+	@'$(LINTER)' fmt --diff ./...
+
+lint: linter ## run the linters configured in .golangci.yml, and the checks in test/style
+	@'$(LINTER)' run ./...
+	@cd test/bench/baselines && '$(LINTER)' run --disable depguard ./...
 	@$(GO) test ./test/style
 
 generate: ## regenerate the generated code
@@ -171,10 +174,6 @@ RACE_FIRST := ./gossip ./test/e2e/cluster ./test/e2e/region ./test/e2e/customer 
 race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(if $(filter ./...,$(PACKAGES)),$(RACE_FIRST)) $(RACE_PACKAGES)
 
-# CI uses this target to compile the race build early, while other tests are waiting for their processes.
-race-build:
-	@CGO_ENABLED=1 $(GO) list $(RACE_FLAGS) -export -test -f '{{""}}' $(RACE_PACKAGES)
-
 # Repeating all tests in full would take days.
 stress: LIMIT ?= $(if $(ONLY),0,3)
 stress: COUNT =
@@ -198,44 +197,40 @@ fuzz: ## run every fuzz target in PACKAGES for FUZZTIME, guided by coverage
 # FUZZTIME is a count here, because Go reports a failure if a deadline interrupts a target in the middle of an input.
 # Instrumenting only this module avoids compiling all dependencies again.
 fuzz-smoke: FUZZTIME = 2000x
-fuzz-smoke fuzz-build: INSTRUMENT = '-gcflags=./...=-d=libfuzzer -dwarf=false'
+fuzz-smoke: INSTRUMENT = '-gcflags=./...=-d=libfuzzer -dwarf=false'
 fuzz-smoke: fuzz ## like fuzz, but with 2,000 inputs per target and coverage of only cartd's own code
-
-# CI uses this target to compile early. The fuzzing itself needs its share of the processors: Go reports a deadlock if an
-# input takes 10 s.
-fuzz-build:
-	@$(GO) list $(INSTRUMENT) -export -test -f '{{""}}' $(sort $(dir $(shell $(SOURCES) | xargs grep -l '^func Fuzz')))
 
 sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints its trace
 	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-release-check: ## run the whole release tier, with short versions of the long runs
-	@$(MAKE) --no-print-directory --keep-going -j1 $(RELEASE_CHECKS)
-
-release-checks:
-	@echo $(RELEASE_CHECKS)
-
 chaos-short: ## run every chaos fault for 4 s, and destroy one region
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
-	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 6
+	@$(RELEASE) ./test/handbook $(if $(ONLY),-run '^TestHandbook$(ONLY)') -v -parallel 6
 
 previous: ## run the latest release's clients and shops against this build, and compare the API, types, flags and metrics (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/previous
 
+previous-short: ## like previous, without the Next.js shop
+	@$(RELEASE) ./test/previous -skip '^TestNextShop$$'
+
 released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
-# CI uses this target to build the releases early. All checks share these builds, in RELEASED_BIN.
-released-build:
-	@$(RELEASE) ./internal/testutil/released -run '^TestReleasesBuild$$' $(LOW_PRIORITY)
+released-latest: ## like released, for only the latest release
+	@SHARED_DIR='$(SHARED_DIR)' .ci/released latest
 
+# These tests mostly wait for their nodes, so more of them run at once than there are cores.
 upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling or OldCart
-	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v
+	@$(RELEASE) ./internal/testutil/released -run '^TestReleasesBuild$$'
+	@$(RELEASE) ./test/upgrade $(if $(ONLY),-run '$(ONLY)') -v -parallel 4
+
+upgrade-latest: ## like upgrade, only between the latest release and this build
+	@$(RELEASE) ./test/upgrade -run '^TestUpgrade(Roll|TicketsOfCustomers)/latest(_to_current)?$$' -v -parallel 4
 
 patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary
 	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
@@ -246,10 +241,10 @@ postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
 	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) -short ./cart/postgres ./cart/checkout/postgres
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
-	@$(RELEASE) ./internal/testutil/released -run '^TestCompat$$' -v $(LOW_PRIORITY)
+	@$(RELEASE) ./internal/testutil/released -run '^TestCompat$$' -v
 
 mutation: ## plant bugs in the sources, and require the simulations to catch each
-	@$(RELEASE) ./test/mutation $(LOW_PRIORITY)
+	@$(RELEASE) ./test/mutation
 
 endure-short: ## run the demo under load for a minute
 	@$(MAKE) --no-print-directory endure DURATION=1m
@@ -269,10 +264,6 @@ inputs: ## test with the sample requests and products files in SHARED_DIR
 module-check: ## release a copy of the sources, install cartd from there, and import its packages
 	@$(GO) test -C deploy/package -count=1 -timeout 30m .
 	@CGO_ENABLED=0 $(GO) test -C deploy/package -trimpath -vet=off ./packer # the flags of make dist, to share its build cache
-
-# CI uses this target to fill the build cache early, with the parts of module-check that start no node.
-module-build:
-	@$(GO) test -C deploy/package -count=1 $(LOW_PRIORITY) -run 'TestModule/(install|replace)' .
 
 package-check: ## build and install the packages, and run the commands in the README, tutorial, guides, recipes and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
@@ -347,6 +338,9 @@ bench-flood: ROUNDS = 12
 bench-flood: DURATION ?= 2s
 bench-flood: ## check a node's memory and disk limits while clients never read or create large carts, in ROUNDS (12) rounds of DURATION (2s) (Linux)
 	@$(RELEASE) -run '^TestFlood$$' -v -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-cartload: ## check cartload's measurements in real time, against injected faults and wrk (a quiet machine)
+	@$(GO) test ./cmd/cartload -count=1 -run Real -real -timeout 0
 
 streams: ## measure a node's memory with 10,000 idle event streams, and with 5,000 slow connections (Linux)
 	@$(E2E) ./test/e2e/node -run '^Test(IdleStreams|SlowConnections)$$' -v

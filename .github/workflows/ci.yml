@@ -1,4 +1,4 @@
-# Runs the same Make targets as .ci/run, as parallel jobs. See docs/testing.md.
+# The gate for every change. See docs/testing.md.
 name: CI
 
 on:
@@ -25,25 +25,12 @@ jobs:
           go-version-file: go.mod
       - run: make test
 
-  checks:
-    name: ${{ matrix.name }}
+  gate:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - name: sources
-            targets: fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
-          - name: end to end
-            targets: e2e
-          - name: races and fuzzing
-            targets: race fuzz-smoke
-          - name: release
-            targets: release-check
     steps:
       - uses: actions/checkout@v5
         with:
@@ -52,10 +39,7 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.name == 'release' || matrix.name == 'sources'
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test-deps
-      - run: make --keep-going ${{ matrix.targets }}
+      - run: .ci/run

@@ -1,4 +1,4 @@
-# Searches for faults that no change has caused, so a failure here blocks no pull request. See docs/testing.md.
+# Runs the release tier, and searches for rare faults. A failure here blocks a release, but no pull request. See docs/testing.md.
 name: Scheduled
 
 on:
@@ -10,6 +10,46 @@ permissions:
   contents: read
 
 jobs:
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks build the released commits
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run release
+
+  full-size:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks build the released commits
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make test-deps
+      - run: make --keep-going e2e soak
+
   stress:
     runs-on: ubuntu-latest
     timeout-minutes: 360

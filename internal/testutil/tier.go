@@ -36,7 +36,7 @@ func Size[T any](small, full T) T {
 	return small
 }
 
-// InDefaultTier returns fewer in the default tier, and usual otherwise. Unlike with [Size], CI still runs the larger size.
+// InDefaultTier returns fewer in the default tier, and usual otherwise. Unlike with [Size], make e2e-short runs the larger size.
 func InDefaultTier[T any](fewer, usual T) T {
 	if Long() {
 		return usual
@@ -73,7 +73,7 @@ func SkipUnlessLong(tb testing.TB) {
 func SkipUnlessRelease(tb testing.TB) {
 	tb.Helper()
 	if !release {
-		tb.Skip("runs with -tags release (make release-check)")
+		tb.Skip("runs with -tags release (.ci/run release)")
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"cartd/internal/cartload/result"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -51,8 +50,8 @@ func TestReplayThroughOutage(t *testing.T) {
 func TestReplayRealDayThroughOutage(t *testing.T) {
 	t.Parallel()
 	days := harness.RealDays(t)
-	if len(days) == 0 || !testutil.FullSize() {
-		t.Skip("runs only at full size, with real invoices in SHARED_DIR")
+	if len(days) == 0 {
+		t.Skip("real invoices not found; set SHARED_DIR to use them")
 	}
 	nodeArgs, args := shopFlags(t)
 	for _, n := range harness.NewCluster(t, 3, pgtest.New(t), append(nodeArgs, "--replicas", "2")...).Nodes {
