@@ -101,7 +101,7 @@ func BenchmarkMiddleware(b *testing.B) {
 	server := &Server{service: s.service}
 	b.Run("handler-alone", func(b *testing.B) {
 		b.ReportAllocs()
-		x := &exchange{observer: newObserver(Options{}), caller: caller{dev: true}}
+		x := &exchange{observer: newObserver(Options{}), request: r, caller: caller{dev: true}}
 		for b.Loop() {
 			x.ResponseWriter = &discardWriter{http.Header{}}
 			server.GetCart(x, r, c.ID)
