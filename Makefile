@@ -33,7 +33,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
 SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
-CHANGE_CHECKS  := race e2e-smoke compat inputs previous-short upgrade-latest released-latest
+CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni postgres-18 mutation \
 	fuzz-smoke endure-short example-check deploy-check peers-check module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
@@ -157,22 +157,27 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 ##@ Races, fuzzing and simulation
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
-SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|mutation|owners|internal/.*)
+SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|tiers|mutation|owners|internal/.*)
 SEQUENTIAL := $(SEQUENTIAL)|internal/base/(accept|dualjson|loopback|pack|program|textfile)|internal/cartload/(compare|endpoint|report|result)
 SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(released|wallclock))
 PROCESSES  := test/(browser|chaos|deploy|handbook|smoke|e2e/(partition|platform|rolling))
-RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
+race_packages = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags '$(1)' ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
 # These are not instrumented: SQLite, which is translated C whose memory the detector cannot see, and the arithmetic of TLS
 # handshakes, which shares nothing.
 UNINSTRUMENTED := $(addprefix modernc.org/,sqlite/lib libc memory) $(addprefix crypto/internal/fips140/,edwards25519/... mlkem sha3 bigmod)
 # Only cartd's own uses of unsafe.Pointer are checked. Omitting DWARF shortens the build.
-RACE_FLAGS := -race -tags e2e '-gcflags=all=-dwarf=false -d=checkptr=0' -gcflags=./...=-dwarf=false \
+RACE_FLAGS := -race '-gcflags=all=-dwarf=false -d=checkptr=0' -gcflags=./...=-dwarf=false \
 	$(foreach package,$(UNINSTRUMENTED),'-gcflags=$(package)=-dwarf=false -race=false')
 # The first keeps both cores busy while the others wait for their nodes.
 RACE_FIRST := ./gossip ./test/e2e/cluster ./test/e2e/region ./test/e2e/customer ./test/e2e/demo ./test/e2e/node
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m
 
 race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(if $(filter ./...,$(PACKAGES)),$(RACE_FIRST)) $(RACE_PACKAGES)
+	@$(RACE) -tags e2e $(if $(filter ./...,$(PACKAGES)),$(RACE_FIRST)) $(call race_packages,e2e)
+
+race-short: ## like race, for the default tier and the tests of a cluster
+	@$(RACE) $(call race_packages,)
+	@$(RACE) -tags e2e ./test/e2e/cluster
 
 # Repeating all tests in full would take days.
 stress: LIMIT ?= $(if $(ONLY),0,3)
@@ -215,8 +220,8 @@ handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=
 previous: ## run the latest release's clients and shops against this build, and compare the API, types, flags and metrics (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/previous
 
-previous-short: ## like previous, without the Next.js shop
-	@$(RELEASE) ./test/previous -skip '^TestNextShop$$'
+previous-short: ## like previous, without the shops and the tests of the JavaScript client
+	@$(RELEASE) ./test/previous -skip '^Test(StaticShop|NextShop|JavaScriptClient)$$'
 
 released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
