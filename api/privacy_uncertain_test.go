@@ -104,3 +104,18 @@ func TestLaterGuestAtTheSameAddressKeepsHerCart(t *testing.T) {
 	m.do("GET", checkoutsRoute+"/"+later, "", m.admin...).wantOmits("Home Road")
 	m.do("GET", c.path, "", m.admin...).wantContains("A surprise").wantOmits("Home Road")
 }
+
+func TestSameAddressDoesNotClaimACartWithoutAnEmail(t *testing.T) {
+	m := openFullShop(t)
+	c := m.cartScene()
+	m.do("POST", c.path+lineItemsPath, `{"sku":"RING","options":{"engraving":"For Max"}}`, c.credentials...).want(200)
+	earlier := m.openWithDetails(c, `{"shipping_address":{"line1":"Home Road","country":"DE"}}`)
+	c.seen = m.do("PATCH", c.path, `{"email":"zoe@shop.example"}`, c.credentials...).want(200).header.Get("Cart-Context")
+	sale := m.openWith(c, `{"line_item_ids":["`+c.LineItems[0].ID+`"]}`, c.credentials...).want(201).header.Get("Location")
+	m.do("POST", sale+"/complete", "", m.storefront...).want(200)
+	m.do("PATCH", c.path, `{"email":null}`, c.credentials...).want(200)
+
+	m.do("GET", zoe, "", m.admin...).wantOmits("For Max").wantContains(`"same_address_checkout_ids":["` + earlier + `"]`)
+	m.do("DELETE", zoe, "", m.admin...).want(204)
+	m.do("GET", c.path, "", m.admin...).want(200)
+}

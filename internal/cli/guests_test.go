@@ -61,9 +61,9 @@ func TestErasureNamesWhatStaysUncertain(t *testing.T) {
 	const export = `{"carts":[{}],"uncertain_checkout_ids":["u1","u2"],"uncertain_cart_ids":["c1"]}`
 	for header, want := range map[string]string{
 		"":            "",
-		"u1, c1":      "  cartd checkouts erase u1\n  DELETE /v1/carts/c1\n",
+		"u1, c1":      "  cartd checkouts erase u1\n  DELETE /v1/carts/c1 (this also erases all checkouts of that cart, so check them first)\n",
 		"opened-late": "  cartd checkouts erase opened-late\n",
-		"u1, ...":     "  cartd checkouts erase u1\n  cartd checkouts erase u2\n  DELETE /v1/carts/c1\n",
+		"u1, ...":     "  cartd checkouts erase u1\n  cartd checkouts erase u2\n  DELETE /v1/carts/c1 (this also erases all checkouts of that cart, so check them first)\n",
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodDelete {

@@ -49,7 +49,7 @@ func warnOfRemaining(w io.Writer, header http.Header, checkouts, carts []string)
 	fmt.Fprintln(w, "These were not erased, because they may be another person's. If one is this person's, erase it with its command or request:")
 	for _, id := range ids {
 		if slices.Contains(carts, id) {
-			fmt.Fprintln(w, "  DELETE /v1/carts/"+printable(id))
+			fmt.Fprintln(w, "  DELETE /v1/carts/"+printable(id), "(this also erases all checkouts of that cart, so check them first)")
 		} else {
 			fmt.Fprintln(w, "  cartd checkouts erase", printable(id))
 		}

@@ -27,7 +27,7 @@ type GuestShare struct {
 	Checkouts []rules.ID
 	Uncertain IDs
 	// SameAddress has the unpaid checkouts that would be uncertain, but have an address of one of her own. They are erased,
-	// which costs another guest at most a new checkout. They are not exported, which could reveal that guest's data.
+	// because they are probably hers. They are not exported, because they may be another guest's.
 	SameAddress []rules.ID
 
 	// Visible is the cart as the export shows it, or nil. Hides reports whether the cart has details that may be another's.
@@ -76,7 +76,7 @@ func (h GuestHistory) Share(email Spellings) (share GuestShare) {
 	// A merged cart stays the guest's if she bought from it, because the customer's cart has a copy of the rest.
 	boughtBeforeLogin := r.merged() && len(share.Checkouts) > 0 && !r.hasOtherEmail()
 	claims := r.claims()
-	untouchedSince := r.holder == Uncertain && claims&Uncertain == 0
+	untouchedSince := r.holder == Uncertain && claims&Uncertain == 0 && len(share.SameAddress) == 0
 	hers := r.holder == Own || boughtBeforeLogin
 	share.Exclusive = !protected && (hers || untouchedSince)
 	share.Hides = claims&^Own != 0 || len(share.Checkouts)+len(h.Reminded) < len(r.timeline)
