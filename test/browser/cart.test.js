@@ -57,6 +57,7 @@ for (const [name, [parts, line]] of Object.entries({
   'a field for the SKU': [[hidden('sku', 'MUG') + three + anyProduct, anyProduct], '3 MUG'],
   'a quantity of its own': [[large + three + mug, hidden('quantity', 2) + mug], '2 MUG L'],
   'a fixed quantity': [[large + three + mug, '<cartd-add sku="MUG" quantity="2" quiet></cartd-add>'], '2 MUG L'],
+  'the default quantity': [[large + three + mug, '<cartd-add sku="MUG" quantity="1" quiet></cartd-add>'], '3 MUG L'],
   'another product between': [[large + three + mug, `${engraving}<cartd-add sku="SENCHA"></cartd-add>`, mug], '3 MUG L'],
 })) {
   testLastButton(`a second button for a product reads the form, with ${name}`, parts, line);
@@ -77,6 +78,12 @@ inBrowser('a second button checks the required fields, and Enter adds once', des
   await button(page, 'Add to cart').last().click();
   await page.locator('[name="options.text"]:focus').fill('Hi');
   await page.keyboard.press('Enter');
+  await expectLines(page, ['3 MUG Hi']);
+});
+
+inBrowser('Enter adds with the closer of two buttons for a product', desktop, async (page) => {
+  await open(page, `<form><div><cartd-add sku="MUG" quantity="6"></cartd-add></div><div>${engraving}${three}${mug}</div></form>`);
+  await page.locator('[name="options.text"]').press('Enter');
   await expectLines(page, ['3 MUG Hi']);
 });
 

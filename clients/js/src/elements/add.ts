@@ -3,7 +3,7 @@ import { findLine, isSavedForLater, savedForLater } from '../lines.js';
 import { lineKey } from '../overlay.js';
 import { describeProblem } from '../texts.js';
 import type { LineItemAdd, Preview, Problem } from '../types.js';
-import { entriesOf, foreignControls, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
+import { belongsToAnotherAdd, entriesOf, foreignControls, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 
@@ -71,7 +71,10 @@ export class AddElement extends CartdElement {
   /** Makes the Enter key add the product, instead of reloading the page. The form's own buttons still submit it. */
   #onSubmit = (event: Event): void => {
     if ((event as SubmitEvent).submitter || event.defaultPrevented) return;
-    if (this.#controls().foreign.includes(document.activeElement as Control)) return;
+    // Of two buttons that read a field, the closer one takes the key.
+    const focused = document.activeElement as Control;
+    const isShared = focused?.form === this.#form && this.#form!.querySelectorAll('cartd-add')[1];
+    if (isShared && belongsToAnotherAdd(focused, this)) return;
     event.preventDefault();
     if (!this.root.querySelector(':disabled')) void this.#add();
   };

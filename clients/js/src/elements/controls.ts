@@ -32,7 +32,7 @@ export function needsImplicitSubmit(control: Control): boolean {
 }
 
 /** Reports whether a control is closer to another <cartd-add> than to `add`. One that is equally close to both is shared. */
-function belongsToAnotherAdd(control: Control, add: Element): boolean {
+export function belongsToAnotherAdd(control: Control, add: Element): boolean {
   let scope: Element | null = control;
   while (scope && !scope.querySelector('cartd-add')) scope = scope.parentElement;
   if (!scope?.contains(add)) return true;
@@ -46,6 +46,8 @@ function belongsToAnotherAdd(control: Control, add: Element): boolean {
 }
 
 const hasName = (controls: Control[], name: string): boolean => !!name && controls.some((control) => control.name === name);
+
+const quantityOf = (add: Element): string => add.getAttribute('quantity') ?? '1';
 
 const selectsProduct = (name: string): boolean => /^(sku$|options\.)/.test(name);
 
@@ -70,7 +72,7 @@ export function foreignControls(form: HTMLFormElement, add: Element): Control[] 
   if (twinsAreRows) return foreign;
 
   const borrowed = twins.flatMap((twin) => {
-    const hasOwnQuantity = add.hasAttribute('quantity') && !agrees(twin, 'quantity');
+    const hasOwnQuantity = add.hasAttribute('quantity') && quantityOf(add) !== quantityOf(twin);
     const missing = fieldsOf(twin).filter(({ name }) => !hasName(own, name));
     return hasOwnQuantity ? missing.filter(({ name }) => name !== 'quantity') : missing;
   });
