@@ -35,7 +35,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni postgres-18 mutation \
-	fuzz-smoke endure-short example-check deploy-check peers-check module-check package-check
+	fuzz-smoke endure-short example-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
