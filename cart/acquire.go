@@ -42,12 +42,13 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 		c = nil
 	}
 	expected := !c.Empty() || a.Token != nil
+	scope := scopeFor(a, c)
 	mayBeInFlight := expected || a.Customer != "" || a.inspects
 	if !mayBeInFlight {
-		return s.table.Acquire(ctx, id, source.StoreAndPeers)
+		return s.table.Acquire(ctx, id, scope)
 	}
 	if s.table.Wake(id) {
-		if r, err := s.table.Acquire(ctx, id, source.StoreAndPeers); !errors.Is(err, rules.ErrNotFound) {
+		if r, err := s.table.Acquire(ctx, id, scope); !errors.Is(err, rules.ErrNotFound) {
 			return r, err
 		}
 	}
@@ -56,7 +57,7 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 	watch := s.table.Watch(id)
 	defer watch.Close()
 	for {
-		r, err := s.table.Acquire(ctx, id, source.StoreAndPeers)
+		r, err := s.table.Acquire(ctx, id, scope)
 		absent := errors.Is(err, rules.ErrNotFound)
 		notCreatedYet := a.Customer != "" && resident.MayCreate(err)
 		missing := absent || notCreatedYet
@@ -79,4 +80,19 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 		}
 		watch.Renew()
 	}
+}
+
+// scopeFor returns where to look for a cart on behalf of a caller.
+func scopeFor(a Access, c *rules.Context) source.Scope {
+	switch {
+	case !c.Empty():
+		return source.ByContext
+	case a.Token != nil || a.Ticket != nil:
+		return source.ByToken
+	case a.Customer != "":
+		return source.ForCustomer
+	case a.Trusted:
+		return source.ByID
+	}
+	return source.StoreAndPeers
 }

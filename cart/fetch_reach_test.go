@@ -9,6 +9,7 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/lookup"
 )
 
 // emptyHolders are peers whose carts only a fetch from all of them finds.
@@ -18,6 +19,12 @@ type emptyHolders struct {
 }
 
 func (emptyHolders) FetchFromHolders(_ [16]byte, answer func([][]byte, bool)) { go answer(nil, true) }
+
+func (emptyHolders) RegionsBehind() []string { return nil }
+
+func (p emptyHolders) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
+	p.Fetch(id, false, func(payloads [][]byte, _ bool) { done(lookup.Result{Payloads: payloads}) })
+}
 
 func TestLoadAsksAllPeersOnlyIfTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

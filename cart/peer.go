@@ -3,6 +3,7 @@ package cart
 import (
 	"context"
 
+	"cartd/internal/base/lookup"
 	"cartd/internal/base/slots"
 )
 
@@ -35,6 +36,11 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) { return s.ta
 // Reload returns a function that is like [Service.Recall] but reads the local store, or nil if that cannot help.
 func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool)) {
 	return s.table.Reload(id)
+}
+
+// Look answers a request from another node's search for a cart. It calls reply once, from any goroutine.
+func (s *Service) Look(id [16]byte, forRemoteRegion bool, reply func(lookup.Reply)) {
+	s.table.Look(id, forRemoteRegion, reply)
 }
 
 // Erasure returns the tombstone of a cart as a payload, or nil if this node knows none.

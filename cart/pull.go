@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"cartd/cart/internal/pull"
+	"cartd/cart/internal/resident"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -88,7 +89,7 @@ func (s *Service) savePulled(ctx context.Context, changes []store.Change) (rejec
 	if err := s.committer.Unavailable(); err != nil {
 		return nil, err
 	}
-	batch := &pulledBatch{left: len(changes), done: make(chan struct{})}
+	batch := &pulledBatch{table: s.table, left: len(changes), done: make(chan struct{})}
 	for _, c := range changes {
 		s.committer.Enqueue(&pulledCart{batch, c})
 	}
@@ -102,6 +103,7 @@ func (s *Service) savePulled(ctx context.Context, changes []store.Change) (rejec
 
 // pulledBatch collects the outcomes of the carts of one call to savePulled. Only the committer's goroutine writes to it.
 type pulledBatch struct {
+	table    *resident.Table
 	left     int
 	rejected map[rules.ID]error
 	done     chan struct{} // closed when left reaches zero
@@ -118,6 +120,11 @@ func (p *pulledCart) CartID() rules.ID { return p.change.ID }
 func (p *pulledCart) Take(batch []store.Change) []store.Change { return append(batch, p.change) }
 
 func (p *pulledCart) Saved() {
+	p.batch.table.RetainPulled(p.change.ID, p.change.State)
+	p.finish()
+}
+
+func (p *pulledCart) finish() {
 	p.batch.left--
 	if p.batch.left == 0 {
 		close(p.batch.done)
@@ -130,6 +137,6 @@ func (p *pulledCart) Rejected(cause error) (quarantine bool) {
 		p.batch.rejected = make(map[rules.ID]error)
 	}
 	p.batch.rejected[p.change.ID] = cause
-	p.Saved()
+	p.finish()
 	return false
 }

@@ -44,6 +44,10 @@ func (s *Service) EffectiveDurability(configured store.Durability) store.Durabil
 	return configured.WithRegions(min(need, max(remaining, need-forgotten)))
 }
 
+// RegionsBehind returns the sorted names of the remote regions whose carts may be missing from this region's store, because they
+// are unreachable, have no database, or have not been caught up with.
+func (s *Service) RegionsBehind() []string { return s.env.Peers.RegionsBehind() }
+
 // UsesLog reports whether this node finds missed changes through the store's change log. Otherwise a node of a cluster
 // indexes all stored carts of its slots, because its store has no log or some other node writes none.
 func (s *Service) UsesLog() bool { return s.env.UsesLog() }

@@ -41,8 +41,8 @@ type Options struct {
 	Limits     rules.Limits // [rules.DefaultLimits] if zero
 	Memory     int64        // the budget for carts in bytes; 1 GiB if zero
 	// DatabaseLag is how much the store may lose in a failover. Saved changes are retained for this long, and saved
-	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it. Zero disables
-	// retention.
+	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it, and changes
+	// pulled from other regions a quarter as much again. Zero disables retention.
 	DatabaseLag time.Duration
 	// FullIndex ignores the store's change log. A node of a cluster then indexes and scans all stored carts of its slots, as
 	// it does with a store that has none. A standalone node then does not compare its carts with a restored store.

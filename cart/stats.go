@@ -33,6 +33,7 @@ type Stats struct {
 
 	Retained Retained
 	Abroad   map[string]Lag // the replication lag from each remote region
+	Searches Searches
 
 	AckedByPeers    int64   // writes acknowledged by a write quorum
 	AckedByDatabase int64   // writes acknowledged by a commit to the store, shared or local
@@ -53,6 +54,8 @@ type (
 	Lag = latency.Lag
 	// Retained describes the saved changes that a node keeps in case the database fails over.
 	Retained = resident.Retained
+	// Searches counts the searches for a cart in other regions.
+	Searches = resident.Searches
 	// Refused counts the payloads from peers that this node rejected, by reason.
 	Refused = source.Refused
 )
@@ -78,6 +81,7 @@ func (s *Service) Stats() Stats {
 
 		Retained: table.Retained,
 		Abroad:   table.Abroad,
+		Searches: table.Searches,
 
 		AckedByPeers:    s.writes.peers.Load(),
 		AckedByDatabase: s.writes.database.Load(),

@@ -21,7 +21,8 @@ const (
 	maxConcurrentJoins = 16
 	broadcastTimeout   = time.Second // how long to wait for the broadcast of an update or a departure
 
-	// memberlist can drop an update that races with another of the same size, so each update is repeated.
+	// memberlist can drop an update that races with another of the same size, so each update is repeated for the
+	// members that get no state over a link.
 	reannouncements = 3
 	reannounceAfter = 2 * time.Second // the delay of the first repetition, and the mean interval of the others
 
@@ -188,6 +189,17 @@ func (m *members) stop() error {
 // setState changes the member state of this process and waits up to a second for the broadcast.
 func (m *members) setState(state replication.MemberState) {
 	m.updateSelf(func(self *replication.Member) { self.State = state })
+}
+
+// setPeerState replaces the state that gossip has given for a member.
+func (m *members) setPeerState(name string, state replication.MemberState) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if other, known := m.others[name]; known {
+		other.State = state
+		m.others[name] = other
+		m.signal()
+	}
 }
 
 // updateSelf applies change to the metadata of this process and waits up to a second for the broadcast. The

@@ -253,12 +253,16 @@ const (
 	tickAlone  = 50 * time.Millisecond
 )
 
-// tick advances the core's timers and closes the links that the core reports as stale, until ctx is done.
+// tick advances the core's timers, closes the links that it reports as stale, and applies the states that peers have sent over
+// their links, until ctx is done.
 func (n *Node) tick(ctx context.Context) {
 	pause := tickAlone
 	for retry.Sleep(ctx, pause) {
 		for _, peer := range n.core.Tick() {
 			n.links.close(peer, errStale)
+		}
+		for _, m := range n.core.ChangedMembers() {
+			n.members.setPeerState(m.Name, m.State)
 		}
 		pause = tickAlone
 		if n.links.count() > 0 {
@@ -271,9 +275,9 @@ func (n *Node) tick(ctx context.Context) {
 func (n *Node) Core() *replication.Core { return n.core }
 
 // SetState announces the state of this process to the cluster. It returns once the change has been broadcast to another
-// member, or after a second. The remaining members learn of it through gossip.
+// member, or after a second. Linked peers learn of it over their links, and the remaining members through gossip.
 func (n *Node) SetState(state replication.MemberState) {
-	n.core.SetDraining(state == replication.Draining)
+	n.core.SetState(state)
 	n.inPools(func(pool *members) { pool.setState(state) })
 }
 

@@ -91,7 +91,7 @@ func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	case !isClientTimeout(err):
 		s.recordResponse()
 	// A timeout indicates an outage only if the caller waited long enough and no other call got a response meanwhile.
-	case time.Since(begin) >= s.silenceLimit() && time.Since(time.Unix(0, s.lastResponse.Load())) >= s.silenceLimit():
+	case time.Since(begin) >= s.silenceLimit() && s.uptime()-time.Duration(s.lastResponse.Load()) >= s.silenceLimit():
 		s.openBreaker(generation, err)
 	}
 	return retryable(s.withCause(ctx, err))
@@ -109,7 +109,10 @@ func (s *Store) silenceLimit() time.Duration {
 	return min(time.Second, (s.opts.ConnectTimeout+s.opts.StatementTimeout)/2)
 }
 
-func (s *Store) recordResponse() { s.lastResponse.Store(time.Now().UnixNano()) }
+func (s *Store) recordResponse() { s.lastResponse.Store(int64(s.uptime())) }
+
+// uptime returns the monotonic time since the store was opened.
+func (s *Store) uptime() time.Duration { return time.Since(s.opened) }
 
 // openBreaker opens the circuit breaker and discards all connections, which will not recover.
 func (s *Store) openBreaker(generation uint64, err error) {

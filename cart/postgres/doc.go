@@ -125,6 +125,9 @@
 // every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go to the
 // server that the URL leads to by then.
 //
+// With [Options.StandbyLag], the store also watches each host of the URL through a pool of its own. [Store.LoadFromStandby] reads
+// a standby that was within that lag when the primary last responded. No other method uses a standby.
+//
 // # Credentials
 //
 // Each new connection reads the password file, the TLS files and [Options.URLFile] again. Only the credentials may

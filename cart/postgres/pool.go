@@ -67,6 +67,9 @@ func newSizedPool(
 		}
 		c.DefaultQueryExecMode = p.mode(p.pooled.Load())
 		src.renew(c)
+		if opts.onlyServer != "" {
+			restrictTo(&c.Config, opts.onlyServer)
+		}
 		return nil
 	}
 	config.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {

@@ -59,22 +59,30 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[rule
 	return s.queryRows(ctx, c, len(ids), selectRows, ids)
 }
 
-// queryRows runs a statement that has the columns of selectRows, for the given number of carts.
+// queryRows is scanRows on the primary, whose synchronous setting it records.
 func (s *Store) queryRows(ctx context.Context, c querier, carts int, statement string, arg any) (map[rules.ID]row, error) {
+	all, synchronous, err := scanRows(ctx, c, carts, statement, arg)
+	if len(all) > 0 {
+		s.writers.synchronous.Store(synchronous)
+	}
+	return all, err
+}
+
+// scanRows runs a statement that has the columns of selectRows, for the given number of carts. synchronous is known only if there
+// are rows.
+func scanRows(ctx context.Context, c querier, carts int, statement string, arg any) (all map[rules.ID]row, synchronous bool, _ error) {
 	rows, err := c.Query(ctx, statement, arg)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer rows.Close()
-	all := make(map[rules.ID]row, carts)
+	all = make(map[rules.ID]row, carts)
 	for rows.Next() {
 		var idBytes, encoded []byte
 		var revision, checksum int64
-		var synchronous bool
 		if err := rows.Scan(&idBytes, &revision, &encoded, &checksum, &synchronous); err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		s.writers.synchronous.Store(synchronous)
 		var id rules.ID
 		copy(id[:], idBytes)
 		r := all[id]
@@ -91,7 +99,7 @@ func (s *Store) queryRows(ctx context.Context, c querier, carts int, statement s
 		}
 		all[id] = r
 	}
-	return all, rows.Err()
+	return all, synchronous, rows.Err()
 }
 
 // newer returns the error of the first snapshot or fragment that a later release wrote, or nil if there is none.

@@ -46,7 +46,7 @@ const (
 )
 
 // chooseServer configures c to connect to the first server that accepts writes. If there is none, readers fall back to
-// a read-only primary. They never use a standby, because it may lag and reads must not go back in time.
+// a read-only primary. They never use a standby, because it may lag; see standby.go.
 //
 // It leaves c unchanged and returns false if the store is read-only or target_session_attrs is set.
 func (o Options) chooseServer(c *pgx.ConnConfig, use purpose) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	cartsource "cartd/cart/internal/source"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -35,6 +36,8 @@ type Options struct {
 	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
 	// Such a cart is then not logged or counted as damaged. Load returns store.ErrIncomplete for it either way.
 	Replicated bool
+	// StandbyLag is how far a standby among the URL's servers may be behind for [Store.LoadFromStandby]. Default: none is read.
+	StandbyLag time.Duration
 	// Landmarks is the database fingerprint that an earlier process saved. If it is nil, the database is accepted as it
 	// is.
 	Landmarks *Landmarks
@@ -53,7 +56,8 @@ type Options struct {
 	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
 	Tracer pgx.QueryTracer
 
-	foldAfter time.Duration // for tests
+	onlyServer string        // the host:port to which a pool is restricted, or empty
+	foldAfter  time.Duration // for tests
 }
 
 const statementTimeout = 2 * time.Second
@@ -80,16 +84,18 @@ type Store struct {
 	source *source
 	hosts  int // number of hosts in the URL
 
-	closed  atomic.Bool
-	writers *pool // separate from readers, so that loads cannot delay commits
-	readers *pool
-	loads   loadQueue
-	reaper  *reaper
+	closed   atomic.Bool
+	writers  *pool // separate from readers, so that loads cannot delay commits
+	readers  *pool
+	loads    loadQueue
+	reaper   *reaper
+	standbys *standbys
 
 	probeTurn chan struct{} // semaphore of withProbes
 
 	breaker      *breaker
-	lastResponse atomic.Int64 // when the database last responded, in Unix nanoseconds
+	opened       time.Time
+	lastResponse atomic.Int64 // the uptime at which the database last responded
 	incarnation  atomic.Int64 // of the database behind the latest connection; 0 if unknown
 	isSetUp      bool         // accessed only by Open and later by probe
 	emptySince   time.Time    // when probe first found the tables missing; zero while they exist
@@ -142,6 +148,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s := &Store{
 		fragmented: make(chan rules.ID, maxFoldSoon),
 		probeTurn:  make(chan struct{}, 1),
+		opened:     time.Now(),
 		opts:       opts,
 		log:        opts.Logger,
 		source:     src,
@@ -162,6 +169,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s.running.Go(func() { s.breaker.run(running) })
 	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
+		s.standbys.start(running, &s.running)
 		s.running.Go(func() { s.labelLoop(running) })
 		s.running.Go(func() { s.reaper.run(running) })
 		s.running.Go(func() { s.foldLoop(running, cmp.Or(opts.foldAfter, foldAfter)) })
@@ -176,6 +184,10 @@ func (s *Store) open(ctx context.Context) (err error) {
 	}
 	s.reaper = newReaper(s.writers, s.opts)
 	s.readers, err = newPool(s.source, s.opts, s.opts.Readers, forReading, s.identify)
+	if err != nil {
+		return err
+	}
+	s.standbys, err = newStandbys(s)
 	if err != nil {
 		return err
 	}
@@ -219,6 +231,9 @@ func (s *Store) Close() error {
 			p.Close()
 		}
 	}
+	if s.standbys != nil {
+		s.standbys.close()
+	}
 	s.loads.close() // after the pools, so that waiting loads fail instead of running
 	return nil
 }
@@ -250,19 +265,20 @@ func retryIfBroken(ctx context.Context, p *pool, run func(context.Context) error
 
 // The service finds these capabilities at run time, so only this list makes a renamed method a compile error.
 var (
-	_ store.LogDropper        = (*Store)(nil)
-	_ store.ChangeLog         = (*Store)(nil)
-	_ store.EmptinessDetector = (*Store)(nil)
-	_ store.ExpiryCounter     = (*Store)(nil)
-	_ store.LeaseStore        = (*Store)(nil)
-	_ store.Lister            = (*Store)(nil)
-	_ store.Monitored         = (*Store)(nil)
-	_ store.NewerDetector     = (*Store)(nil)
-	_ store.PurgeTimerStore   = (*Store)(nil)
-	_ store.ReviewQueues      = (*Store)(nil)
-	_ store.RollbackDetector  = (*Store)(nil)
-	_ store.Scrubber          = (*Store)(nil)
-	_ store.StandbyReporter   = (*Store)(nil)
-	_ store.SynchronousStore  = (*Store)(nil)
-	_ store.Timekeeper        = (*Store)(nil)
+	_ cartsource.StandbyReader = (*Store)(nil)
+	_ store.LogDropper         = (*Store)(nil)
+	_ store.ChangeLog          = (*Store)(nil)
+	_ store.EmptinessDetector  = (*Store)(nil)
+	_ store.ExpiryCounter      = (*Store)(nil)
+	_ store.LeaseStore         = (*Store)(nil)
+	_ store.Lister             = (*Store)(nil)
+	_ store.Monitored          = (*Store)(nil)
+	_ store.NewerDetector      = (*Store)(nil)
+	_ store.PurgeTimerStore    = (*Store)(nil)
+	_ store.ReviewQueues       = (*Store)(nil)
+	_ store.RollbackDetector   = (*Store)(nil)
+	_ store.Scrubber           = (*Store)(nil)
+	_ store.StandbyReporter    = (*Store)(nil)
+	_ store.SynchronousStore   = (*Store)(nil)
+	_ store.Timekeeper         = (*Store)(nil)
 )

@@ -139,6 +139,19 @@ func (c *Core) bulletinWithLocked(all []Announcement) bulletin {
 	return bulletin{known: true, entries: distinct}
 }
 
+// topicsForPeers are the topics of a process's bulletin that concern only its own region.
+var topicsForPeers = []string{expectsRegionsTopic, reachedByTopic, stateTopic}
+
+// ownBulletinLocked returns the bulletin that this process sends to its peers.
+func (c *Core) ownBulletinLocked() bulletin {
+	board := c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil)
+	board = board.with(expectsRegionsTopic, c.noRegionKnownYetLocked())
+	board = board.with(unreadableTopic, c.logUnreadable)
+	board.entries = append(board.entries, c.reachedByOthersLocked()...)
+	board.entries = append(board.entries, c.stateAnnouncementsLocked()...)
+	return board
+}
+
 // regionBulletinLocked returns the bulletin that this bridge sends to remote regions. A newly started bridge returns an
 // unknown bulletin until it has heard from all its peers, because a partial one would replace the complete one that the
 // remote regions have.
@@ -148,7 +161,12 @@ func (c *Core) regionBulletinLocked() bulletin {
 	}
 	c.heardPeersOnce = len(c.peers) > 0
 	board := c.bulletinWithLocked(c.peerAnnouncementsLocked())
-	return c.withLogLocked(board, c.localLogLocked()).with(unreadableTopic, false).with(expectsRegionsTopic, false)
+	board = c.withLogLocked(board, c.localLogLocked())
+	board = board.with(unreadableTopic, c.regionLacksDatabaseLocked())
+	for _, topic := range topicsForPeers {
+		board = board.with(topic, false)
+	}
+	return board
 }
 
 // updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to

@@ -17,7 +17,7 @@ const (
 	// indexTopic is in the bulletin of a process or region that knows of a node without a log. Its neighbors then use the
 	// index too, even if they know better, because repair between two nodes needs the same kind on both.
 	indexTopic = "cartd needs index"
-	// unreadableTopic is in the bulletin of a process that cannot read its log.
+	// unreadableTopic is in the bulletin of a process that cannot read its log, and of a region whose processes all cannot.
 	unreadableTopic = "cartd log unreadable"
 )
 
@@ -164,6 +164,12 @@ func (c *Core) SetLogReadable(readable bool) {
 		c.claimLocked(c.neededClaimLocked())
 		c.advertiseAt = c.o.Now()
 	}
+}
+
+// regionLacksDatabaseLocked reports whether neither this node nor any linked peer can read the log.
+func (c *Core) regionLacksDatabaseLocked() bool {
+	canRead := func(p *peer) bool { return p.up && !p.bulletin.has(unreadableTopic) }
+	return c.logUnreadable && !slices.ContainsFunc(c.peers, canRead)
 }
 
 // Coordinates reports whether this node does the work that is needed once per region. Two nodes may briefly both believe

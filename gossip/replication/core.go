@@ -80,6 +80,7 @@ type Core struct {
 
 	zoneLosses map[string]time.Time // when the last link to each other zone went down
 
+	state     MemberState       // see SetState; 0 before the first call
 	announced map[string]string // this process's announcements, by topic
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
 

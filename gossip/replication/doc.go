@@ -31,6 +31,11 @@
 // of hinted handoff. Nodes may safely disagree about a slot's owners, because any node counts toward a write quorum.
 // Each node tells its peers which slots it owns or keeps, so that a fetch need not ask all of them.
 //
+// # Fetching a cart (fetch.go, fetch_responder.go)
+//
+// A node that lacks a cart, or cannot read its store, asks its peers and the leaders of the cart's slot in remote regions. A
+// response says whether the cart is definitely absent, or merely could not be found.
+//
 // # Repair (repair*.go, outage.go)
 //
 // Repair is anti-entropy between two nodes. They exchange a digest of each slot that both own, or that one is handing

@@ -5,24 +5,31 @@ import (
 	"slices"
 	"time"
 
+	"cartd/internal/base/lookup"
 	"cartd/internal/base/slots"
 )
 
 // Timeouts for the responses to a fetch.
 const (
 	fetchWait       = 150 * time.Millisecond
+	fetchWaitStores = 250 * time.Millisecond // if the owners read the database
 	fetchWaitRemote = 400 * time.Millisecond // if a remote region is also asked
+	searchWait      = time.Second            // for [Core.AskRegions], whose caller can use the earlier replies meanwhile
 )
+
+// wireLoad is the first wire version that has kindLoad.
+const wireLoad = 6
 
 // fetch is a request to the peers for a cart's state that is still waiting for responses.
 type fetch struct {
-	request    uint64
-	slot       int
-	deadline   time.Time
-	waiting    []uint64 // start ids of the peers that have not responded
-	payloads   [][]byte
-	incomplete bool // a required peer was unreachable, or disconnected without responding
-	callback   func(payloads [][]byte, complete bool)
+	request  uint64
+	id       [16]byte
+	slot     int
+	lacking  bool // see Fetch
+	deadline time.Time
+	waiting  []uint64 // start ids of the peers that have not responded
+	result   lookup.Result
+	callback func(lookup.Result)
 }
 
 // finishedFetches lists fetches that have ended and whose callbacks must be invoked after the mutex is released.
@@ -30,7 +37,8 @@ type finishedFetches []*fetch
 
 func (a finishedFetches) notify() {
 	for _, f := range a {
-		f.callback(f.payloads, len(f.waiting) == 0 && !f.incomplete)
+		f.result.Silent += len(f.waiting)
+		f.callback(f.result)
 	}
 }
 
@@ -40,56 +48,69 @@ func (a finishedFetches) notify() {
 //
 // If lacking is true, or if this region may be behind a remote one, Fetch also asks the leader of the cart's slot in
 // that region and waits up to 400 ms. An unreachable region is skipped. That makes the result incomplete only if the
-// slot has not yet been filled from that region.
+// slot has not yet been filled from that region, or if no region has ever been reached.
 func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte, complete bool)) {
-	c.startFetch(id, fetchScope{forOwners: kindFetch, lacking: lacking}, callback)
+	c.fetchWithRegions(id, lookup.AllPeers, lacking, callback)
 }
 
 // FetchFromHolders is like [Core.Fetch], but skips the peers that neither own the cart's slot nor hold it for handover. If
 // that is uncertain, it asks them too. The caller must have read the store, which may have carts that those peers have released.
 func (c *Core) FetchFromHolders(id [16]byte, callback func(payloads [][]byte, complete bool)) {
-	c.startFetch(id, fetchScope{forOwners: kindFetch, onlyHolders: true}, callback)
+	const lacking = false
+	c.fetchWithRegions(id, lookup.Holders, lacking, callback)
 }
 
 // FetchStored is like [Core.Fetch], for a node that cannot read the shared database. The cart's owners read it instead.
 func (c *Core) FetchStored(id [16]byte, callback func(payloads [][]byte, complete bool)) {
-	c.startFetch(id, fetchScope{forOwners: kindLoad}, callback)
+	const lacking = false
+	c.fetchWithRegions(id, lookup.OwnersStores, lacking, callback)
 }
 
-// wireLoad is the first wire version that has kindLoad.
-const wireLoad = 6
-
-// fetchScope says which nodes a fetch asks, and how.
-type fetchScope struct {
-	forOwners   kind // the request for the cart's owners, if they support it
-	onlyHolders bool
-	lacking     bool // see Fetch
-}
-
-func (c *Core) startFetch(id [16]byte, scope fetchScope, callback func(payloads [][]byte, complete bool)) {
+func (c *Core) fetchWithRegions(id [16]byte, reach lookup.Reach, lacking bool, callback func([][]byte, bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.requests++
-	now := c.o.Now()
-	f := &fetch{request: c.requests, slot: slots.Of(id), deadline: now.Add(fetchWait), callback: callback}
-	it := item{kind: kindFetch, id: id, n: f.request}
-	encoded := it.encode()
-	maySkip := scope.onlyHolders && c.trustsClaimsLocked(f.slot)
-	for _, p := range c.peers {
-		switch {
-		case p.up && maySkip && !p.mayHold(f.slot, now):
-		case p.up && p.owns.has(f.slot) && p.wire >= wireLoad:
-			f.waiting = append(f.waiting, p.start)
-			request := item{kind: scope.forOwners, id: id, n: f.request}
-			c.offerLocked(p, entry{encoded: request.encode()}, time.Time{})
-		case p.up:
-			f.waiting = append(f.waiting, p.start)
-			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
-		case p.member:
-			f.incomplete = true
+	f := c.newFetchLocked(id, func(r lookup.Result) { callback(r.Payloads, r.Complete()) })
+	f.lacking = lacking
+	c.askPeersLocked(f, reach)
+	c.askRegionsAheadLocked(f)
+	c.awaitFetchLocked(f)
+}
+
+// AskPeers is like [Core.Fetch], but never asks a remote region.
+func (c *Core) AskPeers(id [16]byte, reach lookup.Reach, callback func(lookup.Result)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.newFetchLocked(id, callback)
+	f.result.Filling = c.fillingLocked(f.slot)
+	c.askPeersLocked(f, reach)
+	c.awaitFetchLocked(f)
+}
+
+// AskRegions asks the leader of a cart's slot in every reachable remote region, and returns the number of those regions. It calls
+// callback once for each of them, after at most a second, from any goroutine.
+func (c *Core) AskRegions(id [16]byte, callback func(lookup.Result)) (asked int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.regions {
+		leader := r.reachableLeader(slots.Of(id))
+		if leader == nil {
+			continue
 		}
+		f := c.newFetchLocked(id, callback)
+		c.askLeaderLocked(f, leader, searchWait)
+		c.awaitFetchLocked(f)
+		asked++
 	}
-	c.askRegionsLocked(f, it, scope.lacking)
+	return asked
+}
+
+func (c *Core) newFetchLocked(id [16]byte, callback func(lookup.Result)) *fetch {
+	c.requests++
+	return &fetch{request: c.requests, id: id, slot: slots.Of(id), callback: callback}
+}
+
+// awaitFetchLocked keeps f until it has its responses, or ends it if no node was asked.
+func (c *Core) awaitFetchLocked(f *fetch) {
 	if len(f.waiting) == 0 {
 		c.o.Spawn(0, func(context.Context) { finishedFetches{f}.notify() })
 		return
@@ -97,26 +118,67 @@ func (c *Core) startFetch(id [16]byte, scope fetchScope, callback func(payloads 
 	c.fetches = append(c.fetches, f)
 }
 
-// askRegionsLocked sends the request of f to the slot's leader in each remote region that may have changes that this
-// region is missing. If lacking is true, it asks all reachable regions.
-func (c *Core) askRegionsLocked(f *fetch, it item, lacking bool) {
-	for _, r := range c.regions {
-		var leader *peer
-		if r.reachable() {
-			leader = r.placement.leader(f.slot)
-		}
-		required := c.fetchRequiresLocked(f, r)
-		if leader == nil || !leader.up {
-			f.incomplete = f.incomplete || required
-			continue
-		}
-		ask := lacking || required || c.mayBeBehindLocked(leader, f.slot)
-		if ask {
-			f.waiting = append(f.waiting, leader.start)
-			f.deadline = c.o.Now().Add(fetchWaitRemote)
-			c.sendItemLocked(leader, it)
+// askPeersLocked sends the request of f to the peers in this region.
+func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
+	now := c.o.Now()
+	f.deadline = now.Add(fetchWait)
+	request := item{kind: kindFetch, id: f.id, n: f.request}
+	encoded := request.encode()
+	maySkip := reach == lookup.Holders && c.trustsClaimsLocked(f.slot)
+	for _, p := range c.peers {
+		readsStore := reach == lookup.OwnersStores && p.owns.has(f.slot) && p.wire >= wireLoad
+		switch {
+		case p.up && maySkip && !p.mayHold(f.slot, now):
+		case p.up && readsStore:
+			f.waiting = append(f.waiting, p.start)
+			f.deadline = now.Add(fetchWaitStores)
+			load := item{kind: kindLoad, id: f.id, n: f.request | wantsVerdict}
+			c.offerLocked(p, entry{encoded: load.encode()}, time.Time{})
+		case p.up:
+			f.waiting = append(f.waiting, p.start)
+			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
+		case p.member:
+			f.result.Silent++
 		}
 	}
+}
+
+// askRegionsAheadLocked sends the request of f to the slot's leader in each remote region that may have changes that this
+// region is missing. If f.lacking is set, it asks all reachable regions.
+func (c *Core) askRegionsAheadLocked(f *fetch) {
+	if c.reachedNoRegionLocked() {
+		f.result.Silent++
+	}
+	for _, r := range c.regions {
+		leader := r.reachableLeader(f.slot)
+		required := c.fetchRequiresLocked(f, r)
+		switch {
+		case leader == nil && required:
+			f.result.Silent++
+		case leader == nil:
+		case f.lacking || required || c.mayBeBehindLocked(leader, f.slot):
+			c.askLeaderLocked(f, leader, fetchWaitRemote)
+		}
+	}
+}
+
+// askLeaderLocked sends the request of f to a process in a remote region.
+func (c *Core) askLeaderLocked(f *fetch, leader *peer, wait time.Duration) {
+	f.waiting = append(f.waiting, leader.start)
+	f.deadline = c.o.Now().Add(wait)
+	c.sendItemLocked(leader, item{kind: kindFetch, id: f.id, n: f.request | wantsVerdict})
+}
+
+// reachableLeader returns the leader of a slot in r, or nil if there is none or r is unreachable.
+func (r *region) reachableLeader(slot int) *peer {
+	if !r.reachable() {
+		return nil
+	}
+	leader := r.placement.leader(slot)
+	if leader == nil || !leader.up {
+		return nil
+	}
+	return leader
 }
 
 // fetchRequiresLocked reports whether f is incomplete without a response from the region r. That is so if the cart's
@@ -126,93 +188,14 @@ func (c *Core) fetchRequiresLocked(f *fetch, r *region) bool {
 	return unfilled.has(f.slot)
 }
 
-// serveRemoteFetch responds to a fetch from a remote region. It loads the cart if necessary, because the requester
-// cannot read this region's database. If the load fails, it sends nothing, because an empty response would mean that
-// the cart does not exist.
-func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
-	payload, err := c.o.Carts.Durable(ctx, it.id)
-	if err != nil {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.sendItemLocked(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
-}
-
-// maxReloads limits how many of a peer's fetches may wait for the local store. Further ones would time out anyway.
-const maxReloads = 1024
-
-// serveFetch responds to a fetch from a peer in this region. It responds immediately, unless the cart may be in the
-// local store. That lookup runs in a job, so that the link never blocks on disk I/O.
-func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
-	payload, known := c.o.Carts.Recall(id)
-	if !known {
-		if load := c.o.Carts.Reload(id); load != nil {
-			c.serveFetchFromDisk(p, id, request, load)
-			return
-		}
-	}
-	c.sendFetchResponse(p, id, request, payload, known)
-}
-
-// serveLoad is like serveFetch, but reads a cart that is not in memory from the shared database.
-func (c *Core) serveLoad(p *peer, id [16]byte, request uint64) {
-	c.serveFetchFromDisk(p, id, request, func(ctx context.Context) ([]byte, bool) {
-		payload, err := c.o.Carts.Durable(ctx, id)
-		if err != nil || payload == nil {
-			return c.o.Carts.Recall(id)
-		}
-		return payload, true
-	})
-}
-
-// serveFetchFromDisk starts a job that responds to a fetch with the result of load. If p already has maxReloads such
-// jobs, the fetch gets no response. The job does nothing if the fetch has timed out or the link has changed by the time
-// it runs.
-func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p.reloads == maxReloads {
-		return
-	}
-	p.reloads++
-	came, link := c.o.Now(), p.generation
-	c.o.Spawn(^p.start, func(ctx context.Context) {
-		if c.o.Now().Sub(came) < fetchWait && c.isCurrent(p, link) {
-			payload, known := load(ctx)
-			c.sendFetchResponse(p, id, request, payload, known)
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		p.reloads--
-	})
-}
-
-// sendFetchResponse sends p the response to its fetch request. The payload is included only if known is true.
-func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload []byte, known bool) {
-	reply := item{kind: kindFetched, id: id, n: request}
-	if known {
-		reply.m, reply.body = 1, payload
-	}
-	encoded := reply.encode()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.offerLocked(p, entry{encoded: encoded}, time.Time{})
-}
-
 // handleFetchedLocked records p's response to a fetch. If it was the last outstanding response, the fetch is appended
 // to finished, which is returned.
 func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) finishedFetches {
 	for i, f := range c.fetches {
-		if f.request != it.n {
+		if f.request != it.n&requestMask || !f.stopWaitingFor(p.start) {
 			continue
 		}
-		if !f.stopWaitingFor(p.start) {
-			continue
-		}
-		if it.m == 1 {
-			f.payloads = append(f.payloads, it.body)
-		}
+		c.recordResponseLocked(f, p, it)
 		if len(f.waiting) == 0 {
 			c.fetches = slices.Delete(c.fetches, i, i+1)
 			finished = append(finished, f)
@@ -227,6 +210,24 @@ func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) 
 		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
 	return finished
+}
+
+// recordResponseLocked adds p's response to the result of f.
+func (c *Core) recordResponseLocked(f *fetch, p *peer, it *item) {
+	switch verdictOf(it) {
+	case lookup.Found:
+		f.result.Payloads = append(f.result.Payloads, it.body)
+	case lookup.Absent:
+		f.result.Absent = true
+	case lookup.NotFound:
+	case lookup.NoStore:
+		needsItsStore := p.region != nil && (f.lacking || c.fetchRequiresLocked(f, p.region))
+		if needsItsStore {
+			f.result.Silent++
+		}
+	default: // including the verdicts of later releases
+		f.result.Unavailable = true
+	}
 }
 
 // stopWaitingFor removes a peer from f.waiting and reports whether it was there.
@@ -247,7 +248,7 @@ func (c *Core) dropFromFetchesLocked(p *peer) (finished finishedFetches) {
 			return false
 		}
 		if p.region == nil || c.fetchRequiresLocked(f, p.region) {
-			f.incomplete = true
+			f.result.Silent++
 		}
 		if len(f.waiting) > 0 {
 			return false

@@ -12,8 +12,8 @@ const (
 	kindWatermark                 // body: up to which version the cart is saved or durable
 	kindPart                      // body: the bytes at offset m of an encoded item of n bytes
 
-	kindFetch   // requests the cart; n: request number
-	kindFetched // response to a fetch; n: request number; body: the whole cart, if m is 1
+	kindFetch   // requests the cart; n: request number, which may have the flag wantsVerdict
+	kindFetched // response to a fetch; n: request number and verdict; body: the whole cart, if m is 1
 
 	// Repair messages; see repair.go. n is the session number that the opener chose.
 	kindRoot     // opens a session; m: hash of the slots' digests; body: sets of slots, see encodeSlots

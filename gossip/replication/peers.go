@@ -62,6 +62,7 @@ type peer struct {
 	outage
 	remote
 	congestion
+	thirdRegions
 	fillProgress
 	counters Counters
 	lastErr  string
@@ -201,6 +202,7 @@ func (c *Core) Up(m Member, wire uint64) error {
 	p.uptime = now.Sub(c.began).Milliseconds()
 	p.in = inbox{}
 	p.linkClaims = linkClaims{}
+	p.thirdRegions = thirdRegions{}
 	p.bypassed = false
 	p.heard, p.exchanged, p.heartbeatAt = now, now, now
 	p.unechoed = time.Time{}

@@ -187,9 +187,7 @@ func (c *Core) advertiseLocked(now time.Time) {
 		c.advertiseRegionLocked(r)
 	}
 	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
-	board := c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil)
-	board = board.with(expectsRegionsTopic, c.noRegionKnownYetLocked())
-	own := advert{region: c.o.Self.Region, bulletin: board.with(unreadableTopic, c.logUnreadable)}
+	own := advert{region: c.o.Self.Region, bulletin: c.ownBulletinLocked()}
 	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 
@@ -204,8 +202,7 @@ func (c *Core) advertiseRegionLocked(r *region) {
 	offersOrWithdraws := linked || r.advertised
 	c.sendAdvertLocked(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || offersOrWithdraws })
 	r.advertised = linked
-	w = advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire, bulletin: r.bulletin}
-	c.sendAdvertLocked(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.info.Region != r.name })
+	c.advertiseThirdRegionLocked(r)
 }
 
 // sendAdvertLocked sends w to each linked peer for which include returns true, encoded for that peer's wire version.
@@ -254,6 +251,7 @@ func (c *Core) handleAdvert(p *peer, it *item) {
 		c.updateBulletinLocked(&r.bulletin, w.bulletin)
 	}
 	if p.remoteBridge {
+		c.noteThirdRegionLocked(p, r, w.state.reached)
 		c.mergeStateLocked(r, &regionState{epoch: w.state.epoch})
 		return
 	}

@@ -67,17 +67,65 @@ func (c *Core) unfilledLocked(r *region) slotSet {
 	return allSlots.without(&r.filled)
 }
 
-// mayBeBehindLocked reports whether this region may be missing changes in a slot from the region of leader, which is
-// the slot's remote leader.
+// reachedNoRegionLocked reports whether remote regions are expected, but this region has never reached one. It may have been
+// rebuilt, and then lacks all their carts. An operator who has forgotten a region has accepted that.
+func (c *Core) reachedNoRegionLocked() bool {
+	ranBefore := c.recalled != nil || c.recalledAlone
+	settled := func(r *region) bool { return r.reached || r.forgotten() }
+	return c.o.ExpectsRegions && !ranBefore && !slices.ContainsFunc(c.regions, settled)
+}
+
+// fillingLocked reports whether this region has yet to receive the carts of a slot from some remote region.
+func (c *Core) fillingLocked(slot int) bool {
+	return c.reachedNoRegionLocked() || slices.ContainsFunc(c.regions, func(r *region) bool {
+		unfilled := c.unfilledLocked(r)
+		return unfilled.has(slot)
+	})
+}
+
+// mayBeBehindLocked reports whether this region may be missing changes in a slot that leader, the slot's leader in a remote
+// region, could provide.
 func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	r := leader.region
+	settling := c.o.Now().Before(r.settlesAt)
 	switch {
+	case r.lacksDatabase(): // no pull can finish, so only the repair of unsaved changes counts
+		return leader.needsSync || settling
 	case c.unpulledLocked(r):
 		return true
 	case leader.shared.has(slot):
 		return leader.needsSync
 	}
-	return c.o.Now().Before(r.settlesAt) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
+	return settling || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
+}
+
+// lacksDatabase reports whether r has announced that none of its processes can read its database.
+func (r *region) lacksDatabase() bool { return r.bulletin.has(unreadableTopic) }
+
+// RegionsBehind returns the sorted names of the remote regions whose carts may be missing from this region's store: those that
+// are unreachable or have no database, and those with which this region has not caught up. Forgotten regions do not count.
+func (c *Core) RegionsBehind() (names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.regions {
+		if !r.forgotten() && c.isBehindLocked(r) {
+			names = append(names, r.name)
+		}
+	}
+	for _, record := range c.onlyRecalledLocked() {
+		names = append(names, record.Region)
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (c *Core) isBehindLocked(r *region) bool {
+	if !r.reachable() || r.lacksDatabase() || c.unpulledLocked(r) {
+		return true
+	}
+	unfilled := c.unfilledLocked(r)
+	needsSync := func(p *peer) bool { return p.up && p.needsSync }
+	return !unfilled.empty() || slices.ContainsFunc(r.remotes, needsSync)
 }
 
 // CaughtUp reports whether this node has every change that any other node has, apart from changes in flight. That

@@ -115,6 +115,7 @@ func (c *Core) noteLossViaLocked(via *peer) {
 	if soon := c.o.Now().Add(repairEvery); soon.Before(c.advertiseAt) {
 		c.advertiseAt = soon
 	}
+	clear(via.sentAdverts)
 	for _, r := range c.regions {
 		if r.via == via {
 			c.noteLossLocked(r, scopeOfLossVia(via))

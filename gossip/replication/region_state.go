@@ -3,7 +3,9 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 )
 
 // regionState is a CRDT that holds what the nodes of this region know about a remote region. They exchange it in
@@ -40,7 +42,8 @@ var (
 
 // Forget makes all nodes of all regions stop waiting for an unreachable region, until one of them reaches it again.
 // This never happens automatically, because a destroyed region cannot be distinguished from a partitioned one. Forget
-// returns [ErrUnknownRegion] or [ErrReachable] if the region is neither known nor recalled, or is reachable.
+// returns [ErrUnknownRegion] if the region is neither known nor recalled. The error is or wraps [ErrReachable] if this region or
+// one of its neighbors reaches it.
 func (c *Core) Forget(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -55,6 +58,9 @@ func (c *Core) Forget(name string) error {
 	case r.reachable():
 		return ErrReachable
 	case !r.forgotten():
+		if others := c.regionsThatReachLocked(r); len(others) > 0 {
+			return fmt.Errorf("%w from %s", ErrReachable, strings.Join(others, ", "))
+		}
 		c.mergeStateLocked(r, &regionState{epoch: r.epoch + 1})
 	}
 	return nil
@@ -76,6 +82,10 @@ func (c *Core) mergeStateLocked(r *region, more *regionState) {
 	case is && !was:
 		c.o.Spawn(0, func(ctx context.Context) {
 			c.o.Logger.InfoContext(ctx, "gossip: region forgotten; no longer waiting for it", "region", r.name)
+		})
+	case was && !is && !r.reachable():
+		c.o.Spawn(0, func(ctx context.Context) {
+			c.o.Logger.InfoContext(ctx, "gossip: another node or region has reached a forgotten region; waiting for it again", "region", r.name)
 		})
 	case was && !is:
 		c.o.Spawn(0, func(ctx context.Context) {

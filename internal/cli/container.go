@@ -45,7 +45,7 @@ func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog
 	if limit == 0 {
 		return
 	}
-	// Carts take up to twice their budget, the failover buffer a quarter, and garbage an eighth.
+	// Carts take up to twice their budget, the failover buffer five sixteenths, and garbage an eighth.
 	const mib = 1 << 20
 	fits := max((limit-fixedMemory)/5*2/mib*mib, minFittedMemory)
 	if given("memory") && c.memory > max(fits, limit/2) {

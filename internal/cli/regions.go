@@ -23,7 +23,7 @@ func regionsCommand(environ []string) *cobra.Command {
 		Long: "Declare that an unreachable region will not come back. Status and alerts stop reporting it, and nothing waits for it\n" +
 			"any more. It is enough to reach one node, which notifies the nodes of all regions. No cart is deleted. If the region\n" +
 			"does come back, the nodes accept it again.\n\n" +
-			"Exit with 1 if the region is reachable or unknown, or if no node responds.",
+			"Exit with 1 if the region is unknown, if this or a neighboring region reaches it, or if no node responds.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.load(cmd, environ); err != nil {
@@ -90,6 +90,9 @@ func forgetUnlisted(ctx context.Context, up []status.Reading, name string) (forg
 	return forgotten
 }
 
+// reachableFrom starts a node's error for a region that only its neighbors reach. Their names follow.
+var reachableFrom = replication.ErrReachable.Error() + " from "
+
 func forgetAt(ctx context.Context, address, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
@@ -99,6 +102,9 @@ func forgetAt(ctx context.Context, address, name string) error {
 		return err
 	case code == http.StatusNotFound:
 		return errors.New("this node's release cannot forget a region; it will forget it once it is upgraded")
+	case strings.HasPrefix(string(body), reachableFrom):
+		others := strings.TrimSpace(strings.TrimPrefix(string(body), reachableFrom))
+		return fmt.Errorf("%s is still reachable from the region %q, which would undo this; repair the link, or stop its nodes first", name, others)
 	case strings.Contains(string(body), replication.ErrUnknownRegion.Error()): // although its status lists the region
 		return errors.New("this node's release cannot forget a region that it has not seen since startup; an upgraded node can, and tells it")
 	}

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/gossip/replication"
+	"cartd/internal/base/lookup"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 )
@@ -68,7 +69,7 @@ func (n *Node) startService(ctx context.Context) error {
 		}
 		return ctx.Err()
 	}
-	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service}
+	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service, n.service}
 	if err := n.region.Start(ctx); err != nil {
 		var l *gossip.ListenError
 		if errors.As(err, &l) {
@@ -103,6 +104,7 @@ func (n *Node) setKeys(keys gossip.Keyring) error {
 type lateCarts struct {
 	replication.Carts
 	replication.LogCarts
+	lookup.Responder
 }
 
 func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {

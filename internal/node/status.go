@@ -39,6 +39,7 @@ func (n *Node) Status() *status.Document {
 	fillStore(doc, n.store, n.storeLocation)
 	if doc.Store != nil { // nil if a hook has wrapped the store
 		fillCommits(doc, carts)
+		doc.Store.Standby = n.standbyStatus()
 		if own := n.customers.own; own != nil && own.mayBeLost() {
 			doc.Store.Recovering = true
 		}
@@ -72,6 +73,16 @@ func (n *Node) Status() *status.Document {
 		n.tracker.AddDurations(doc)
 	}
 	return doc
+}
+
+// standbyStatus returns nil unless this node is in a cluster and uses PostgreSQL.
+func (n *Node) standbyStatus() *status.Standby {
+	db, ok := store.As[*postgres.Store](n.store)
+	if !ok || n.region == nil {
+		return nil
+	}
+	address, listed, err := db.Standby()
+	return &status.Standby{Listed: listed, Address: address, WhyNot: errorText(err)}
 }
 
 // durabilityStatus returns the configured and the effective --durability, or nil if that setting does not involve
@@ -136,6 +147,7 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 		Repeated:        s.Repeated,
 		PendingReviews:  s.PendingReviews,
 		Retained:        status.Retained(s.Retained),
+		Searches:        status.Searches(s.Searches),
 
 		AckedByPeers:    s.AckedByPeers,
 		AckedByDatabase: s.AckedByDatabase,

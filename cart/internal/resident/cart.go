@@ -97,7 +97,7 @@ func (r *Cart) awaitForLocked(ctx context.Context, timeout time.Duration, ready 
 // cleanLocked reports whether r can be evicted: all its changes are durable and saved, and no request or background
 // task is using it.
 func (r *Cart) cleanLocked() bool {
-	inUse := r.waiting > 0 || r.phase == writing || r.freshness != current || r.pinned
+	inUse := r.waiting > 0 || r.phase == writing || r.freshness != current || r.searching || r.pinned
 	inFlight := len(r.pending) > 0 || r.committingLocked()
 	return !inUse && !inFlight && !r.dirtyLocked()
 }

@@ -44,7 +44,7 @@ type firstChange struct {
 	change  *Change // set by the load that applied it
 }
 
-var errNoTrace = errors.New("cart: unknown to the store and to all nodes that responded")
+var errNoTrace = errors.New("cart: unknown to the store, or to a complete copy of it, and to all nodes that responded")
 
 // MayCreate reports whether a load's error allows a customer's cart to be treated as not created yet. Absence need not
 // be certain, or a single hung node would block all first logins. A wrong guess is harmless: two first changes join,
@@ -62,7 +62,7 @@ func (t *Table) CreateAt(ctx context.Context, id rules.ID, replica crdt.ReplicaI
 		return nil, store.Reached{}, err
 	}
 	first := &firstChange{replica: replica, delta: d, want: want}
-	r, err := t.load(ctx, t.shard(id), id, source.StoreAndPeers, first)
+	r, err := t.load(ctx, t.shard(id), id, source.ForCustomer, first)
 	if err != nil || first.change == nil {
 		return nil, store.Reached{}, err
 	}
@@ -75,9 +75,12 @@ func (t *Table) CreateAt(ctx context.Context, id rules.ID, replica crdt.ReplicaI
 	return first.change.state, reached, nil
 }
 
-// insertNew makes a new cart resident and applies its first change. stamp belongs to the load that did not find it.
-func (t *Table) insertNew(sh *shard, id rules.ID, first *firstChange, stamp uint64) (*Cart, error) {
-	r := t.newCart(id, first.replica, stamp)
+// insertNew makes a new cart resident and applies its first change. missed is the load that did not find it.
+func (t *Table) insertNew(sh *shard, id rules.ID, first *firstChange, missed *load) (*Cart, error) {
+	r := t.newCart(id, first.replica, missed.stamp)
+	if errors.Is(missed.err, errAbsentElsewhere) {
+		r.freshness = unread
+	}
 	r.refreshedAt = t.ticks.Load() + 1
 	if err := t.insert(sh, r); err != nil {
 		return nil, err

@@ -18,7 +18,8 @@
 //
 // # Files
 //
-// load.go and refresh.go read carts; write.go, durability.go, zones.go, flush.go and save.go follow a change until it is saved;
+// load.go and refresh.go read carts, search.go asks other copies for them, and look.go answers such requests;
+// write.go, durability.go, zones.go, flush.go and save.go follow a change until it is saved;
 // memory.go estimates sizes, makes carts idle and evicts them; watch.go notifies followers, which the shard tracks and which do not keep a
 // cart in memory; peer.go, fragment.go, run.go and gaps.go take the peers' changes; reconcile.go and retain.go serve the jobs.
 //

@@ -37,7 +37,7 @@ func (f *fragments) addLocked(encoded []byte, events span, safe bool, sender uin
 	t := f.shard.table
 	i := slices.IndexFunc(f.deltas, func(g fragment) bool {
 		sameHolders := safe || g.sender == sender
-		open := !g.taken && !g.saved && len(g.encoded) < maxMerged
+		open := !g.taken && !g.saved && !g.pulled && len(g.encoded) < maxMerged
 		return g.safe == safe && sameHolders && open && g.mergeable(events)
 	})
 	if i < 0 {

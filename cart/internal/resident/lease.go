@@ -37,7 +37,7 @@ func (t *Table) catchUpLocked(ctx context.Context, r *Cart, required uint64) err
 	if err == nil || t.lease.Unchallenged(r.stamp) {
 		return nil
 	}
-	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: cannotLoad, Err: err}
 }
 
 var errBehindWrite = errors.New("cart: another node's changes follow a write that is not saved yet")

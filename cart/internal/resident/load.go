@@ -12,10 +12,11 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/lookup"
 )
 
-// Acquire returns a cart, awake and locked, and loads it first if necessary. With [source.StoreAndPeers], it also refreshes a
-// non-owned copy. A standalone node without the lease always reads the store.
+// Acquire returns a cart, awake and locked, and loads it first if necessary. With any scope but [source.StoreOnly], it also
+// refreshes a non-owned copy. A standalone node without the lease always reads the store.
 func (t *Table) Acquire(ctx context.Context, id rules.ID, scope source.Scope) (*Cart, error) {
 	sh := t.shard(id)
 	required := t.requiredStamp()
@@ -36,8 +37,8 @@ func (t *Table) Acquire(ctx context.Context, id rules.ID, scope source.Scope) (*
 		}
 		r.used = t.ticks.Load()
 		err := t.catchUpLocked(ctx, r, required)
-		if nonOwned && scope == source.StoreAndPeers {
-			err = t.updateNonOwnedLocked(ctx, r)
+		if nonOwned && scope != source.StoreOnly {
+			err = t.updateNonOwnedLocked(ctx, r, scope)
 		}
 		if err != nil {
 			r.mu.Unlock()
@@ -82,7 +83,7 @@ func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.S
 				traced := trace.ContextWithSpan(t.Tasks.Context(), trace.SpanFromContext(ctx))
 				pending.resident, pending.err = t.fetch(traced, sh, id, scope, pending.stamp)
 				if first != nil && MayCreate(pending.err) {
-					pending.resident, pending.err = t.insertNew(sh, id, first, pending.stamp)
+					pending.resident, pending.err = t.insertNew(sh, id, first, pending)
 				}
 				sh.mu.Lock()
 				sh.finishLoadLocked(id)
@@ -97,8 +98,8 @@ func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.S
 			return nil, ErrNotDurable
 		case !sched.Closed(pending.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "timed out loading the cart; retry", Err: ctx.Err()}
-		case pending.err != nil && pending.scope == source.StoreOnly && scope == source.StoreAndPeers:
-			continue // that load did not consult the peers
+		case pending.err != nil && pending.scope < scope:
+			continue // that load did not ask all the copies that this one may
 		case pending.err != nil && pending.stamp < required:
 			continue // another node may have created the cart since that load began
 		case first != nil && MayCreate(pending.err):
@@ -111,22 +112,22 @@ func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.S
 // fetch reads a cart from the store and makes it resident. If scope allows it and the store's copy may be missing or
 // out of date, it joins the copies of other nodes as well.
 func (t *Table) fetch(ctx context.Context, sh *shard, id rules.ID, scope source.Scope, stamp uint64) (*Cart, error) {
-	askPeers := scope == source.StoreAndPeers
+	askPeers := scope != source.StoreOnly
 	f := t.readStore(ctx, sh, id, scope)
 	r := t.newCart(id, NewReplicaID(), stamp)
 	owned := sh.owns(id)
 	trusted := t.storeTrusted(id)
-	if f.err != nil {
+	if f.err != nil && !f.inFragments {
 		whole, _ := sh.assemble(id)
 		f.inFragments = whole != nil
 	}
 	if askPeers {
-		t.consultPeers(&f, sh, id, owned)
+		t.consultCopies(ctx, &f, id, scope, owned)
 	}
 	f.build(r, trusted)
 	hasState := f.err == nil || r.durable != nil || f.inFragments
 	if !hasState {
-		return nil, t.loadError(ctx, id, f.err, askPeers, f.allResponded)
+		return nil, t.loadError(ctx, id, &f, askPeers)
 	}
 	if askPeers {
 		r.refreshedAt = t.ticks.Load() + 1
@@ -155,18 +156,24 @@ type found struct {
 	stored       *crdt.State   // nil unless err is nil
 	err          error         // from the store, or errSlow or errPartial
 	partial      *crdt.State   // the stored state, if it lacks the cart's first event
-	inFragments  bool          // the store has no usable state, but this node's fragments add up to the whole cart
+	inFragments  bool          // the store has no usable state, but this node's fragments include a whole one
 	peers        []*crdt.State // durable states from other nodes
 	allResponded bool          // no node that was asked failed to give a definite response
+	searched     bool          // other copies were asked in place of the store
+	absent       bool          // one of them gave a definite answer
 }
 
 var errSlow = errors.New("cart: the store has not responded yet")
 
-// readStore reads the stored state of a cart. If the store is slow and scope allows it, it may return the peers' states
-// instead.
+// readStore reads the stored state of a cart. If the store is slow and scope allows it, it asks other copies meanwhile. If
+// they answer first, the result has errSlow.
 func (t *Table) readStore(ctx context.Context, sh *shard, id rules.ID, scope source.Scope) found {
 	f := found{lookup: t.Store.LookUp(ctx, id, scope), allResponded: true}
-	f.stored, f.peers, f.err = t.firstResult(f.lookup, id)
+	if !f.lookup.Done() && t.askWhileSlow(ctx, &f, id, scope) && !f.lookup.Done() {
+		f.err = errSlow
+		return f
+	}
+	f.stored, f.err = f.lookup.Result()
 	if freshnessAfter(f.err) == current { // without the stored state, retained changes may be out of date
 		sh.lendRetained(id)
 	}
@@ -178,44 +185,57 @@ func (t *Table) readStore(ctx context.Context, sh *shard, id rules.ID, scope sou
 	return f
 }
 
-// firstResult returns the result of a lookup. If that is still in progress, it asks the peers meanwhile. If their
-// states or this node's fragments provide the cart first, it returns the peers' states and errSlow.
-func (t *Table) firstResult(pending *source.Lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
-	if !pending.Done() {
-		peers, _ = t.Peers.States(id, source.ThisRegion)
-		whole, _ := t.shard(id).assemble(id)
-		provided := len(peers) > 0 || whole != nil
-		if provided && !pending.Done() {
-			return nil, peers, errSlow
-		}
+// askWhileSlow asks for a cart while the store has not responded, and reports whether it has an answer. It goes beyond the
+// peers' memory only if the store has been failing.
+func (t *Table) askWhileSlow(ctx context.Context, f *found, id rules.ID, scope source.Scope) (answered bool) {
+	if t.Store.Failing() {
+		t.replaceStore(ctx, f, id, scope)
+		return f.inFragments || f.absent
 	}
-	stored, err = pending.Result()
-	return stored, peers, err
+	f.peers = t.Peers.InRegion(id, lookup.AllPeers).States
+	whole, _ := t.shard(id).assemble(id)
+	return len(f.peers) > 0 || whole != nil
 }
 
-// consultPeers asks other nodes for a cart, unless the store's result is conclusive. It turns to remote regions only if
-// this region appears to have lost all or part of the cart.
-func (t *Table) consultPeers(f *found, sh *shard, id rules.ID, owned bool) {
+// replaceStore asks the other copies for a cart that the shared store cannot provide. It does nothing if memory is exhausted,
+// because what it finds stays in memory until the store is back.
+func (t *Table) replaceStore(ctx context.Context, f *found, id rules.ID, scope source.Scope) {
+	if f.searched || !t.trim() {
+		return
+	}
+	result := t.searchWithoutStore(ctx, id, scope)
+	f.searched = true
+	f.inFragments = f.inFragments || result.found
+	f.absent = result.absent
+}
+
+// consultCopies asks other copies for a cart, unless the store's result is conclusive.
+func (t *Table) consultCopies(ctx context.Context, f *found, id rules.ID, scope source.Scope, owned bool) {
 	absent := errors.Is(f.err, rules.ErrNotFound)
-	storeIsCurrent := f.err == nil && owned && t.Peers.Synced() && !sh.hasGap(id, f.stored)
+	storeIsCurrent := f.err == nil && owned && t.Peers.Synced() && !t.shard(id).hasGap(id, f.stored)
 	alreadyAsked := errors.Is(f.err, errSlow)
 	newInFragments := absent && f.inFragments
 	if storeIsCurrent || alreadyAsked || newInFragments {
+		return
+	}
+	storeFailed := f.partial == nil && freshnessAfter(f.err) == unread
+	if storeFailed && t.Mode.SharesStore() {
+		t.replaceStore(ctx, f, id, scope)
 		return
 	}
 	f.peers, f.allResponded = t.Peers.States(id, t.reachAfter(f.err))
 	if len(f.peers) > 0 || f.inFragments {
 		return
 	}
-	storeFailed := f.partial == nil && freshnessAfter(f.err) == unread
-	if storeFailed && t.Mode.SharesStore() { // the fault may be only this node's
-		f.peers, f.allResponded = t.Peers.States(id, source.OwnersStores)
-		return
-	}
 	partLost := f.partial != nil || errors.Is(f.err, store.ErrIncomplete)
 	wholeLost := absent && t.mayHaveLost(id)
-	if partLost || wholeLost {
+	switch {
+	case partLost || wholeLost:
 		f.peers, f.allResponded = t.Peers.States(id, source.AllRegions)
+	case absent:
+		elsewhere := t.searchForMissing(id, scope)
+		f.inFragments = elsewhere.found
+		f.allResponded = f.allResponded && !elsewhere.unsure
 	}
 }
 
@@ -268,10 +288,16 @@ func (t *Table) mayHaveLost(id rules.ID) bool {
 	return sh.hasFragments(id) || sh.isIndexed(id) || t.Store.Emptied() || t.Rollbacks.JustRewound()
 }
 
-// loadError returns the caller's error for a cart that could not be loaded. err is the store's error, asked reports
-// whether peers were consulted, and allResponded whether all of them gave a definite response.
-func (t *Table) loadError(ctx context.Context, id rules.ID, err error, asked, allResponded bool) error {
+// errAbsentElsewhere is errNoTrace from another copy, while the store cannot be read.
+var errAbsentElsewhere = fmt.Errorf("%w", errNoTrace)
+
+// loadError returns the caller's error for a cart that could not be loaded. asked reports whether other copies were consulted.
+func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, asked bool) error {
+	err, allResponded := f.err, f.allResponded
+	storeFailed := f.partial == nil && freshnessAfter(err) == unread
 	switch absent := errors.Is(err, rules.ErrNotFound); {
+	case storeFailed && f.absent:
+		return &rules.Error{Reason: rules.Unavailable, Detail: cannotLoad, Err: fmt.Errorf("%w; %w", err, errAbsentElsewhere)}
 	case absent && !allResponded:
 		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart gave no definite response; retry"}
 		storeWouldHaveIt := t.Mode.SharesStore() || t.shard(id).owns(id)
@@ -296,8 +322,10 @@ func (t *Table) loadError(ctx context.Context, id rules.ID, err error, asked, al
 	case errors.Is(err, store.ErrDamaged):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the stored cart is damaged and must be restored from a backup", Err: err}
 	}
-	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: cannotLoad, Err: err}
 }
+
+const cannotLoad = "cannot load the cart from the store; retry"
 
 // insert makes r resident and joins its fragments into it. It fails if the memory budget is exhausted. On success it
 // returns with r.mu held, so that r cannot be evicted before the caller uses it.

@@ -73,16 +73,22 @@ func (t *Table) TakeUp(id [16]byte, payload []byte) error {
 		return fmt.Errorf("%w: cannot decode a change of cart %v: %w", store.ErrNewer, rules.ID(id), err)
 	}
 	if _, lacks := t.receive(noPeer, id, d, payload, knownDurable); lacks {
-		sh := t.shard(id)
-		sh.mu.Lock()
-		sh.addFragmentLocked(id, d, payload, knownSafe, noPeer)
-		sh.mu.Unlock()
-		if r := sh.lock(id); r != nil { // the base may have been loaded or received meanwhile
-			t.joinFragmentsLocked(r)
-			r.mu.Unlock()
-		}
+		t.holdSafe(id, d, payload)
 	}
 	return nil
+}
+
+// holdSafe keeps the safe delta d as a fragment, and joins it if the cart is resident and has its base. Unlike receive, it does
+// not confirm any pending change.
+func (t *Table) holdSafe(id rules.ID, d *crdt.Delta, payload []byte) {
+	sh := t.shard(id)
+	sh.mu.Lock()
+	sh.addFragmentLocked(id, d, payload, knownSafe, noPeer)
+	sh.mu.Unlock()
+	if r := sh.lock(id); r != nil {
+		t.joinFragmentsLocked(r)
+		r.mu.Unlock()
+	}
 }
 
 // receive implements Deliver for the decoded delta d. durable reports that d is already known to be durable. peer is
@@ -201,6 +207,8 @@ func (t *Table) Recall(id [16]byte) (payload []byte, known bool) {
 	case r != nil:
 	case !t.Mode.SharesStore():
 		return nil, false // fragments may depend on the local store; see Reload
+	case sh.hasSavedErasure(id):
+		return tombstonePayload(), true
 	default:
 		whole, safe := sh.assemble(id)
 		if !safe {

@@ -9,8 +9,8 @@ import (
 
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/lookup"
 )
 
 // syncing tracks whether the store or the peers may have changes that a resident cart lacks.
@@ -18,6 +18,7 @@ type syncing struct {
 	refreshedAt int64  // the tick of the last refresh, plus 1; at most 0 if the peers have not been consulted
 	stamp       uint64 // of the last read of the store, on a standalone node that shares it; see package lease
 	freshness   freshness
+	searching   bool // other copies are being asked for changes that a client has seen
 	pinned      bool // a scan found another version in the store, and Reconcile has not handled it yet
 	unjoined    bool // the store has parts of the cart that it could not join yet
 }
@@ -62,7 +63,7 @@ func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
 			}
 		}
 		stored, err := pending.Result()
-		states, _ := t.Peers.States(r.id, t.reachAfter(err))
+		states := t.peerStatesAfter(r.id, err)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.freshness = freshnessAfter(err)
@@ -85,10 +86,20 @@ func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
 	})
 }
 
+// peerStatesAfter returns the states that a refresh joins after the store has returned err. During an outage, refreshes are
+// repeated for every cart in memory, so they leave the other regions alone.
+func (t *Table) peerStatesAfter(id rules.ID, err error) []*crdt.State {
+	if t.Mode.SharesStore() && freshnessAfter(err) == unread {
+		return t.Peers.InRegion(id, lookup.AllPeers).States
+	}
+	states, _ := t.Peers.States(id, t.reachAfter(err))
+	return states
+}
+
 // refreshFromPeers joins the peers' states into a cart that is being refreshed, so that requests need not wait for a
 // slow store.
 func (t *Table) refreshFromPeers(r *Cart) {
-	states, _ := t.Peers.States(r.id, source.ThisRegion)
+	states := t.peerStatesAfter(r.id, errSlow)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, state := range states {
@@ -105,14 +116,12 @@ func (t *Table) joinStateLocked(r *Cart, state *crdt.State, safe bool) {
 	}
 }
 
-// freshnessAfter returns the freshness of a cart after Store.Load returned err. A missing, damaged or newer cart is a
-// definite result.
+// freshnessAfter returns the freshness of a cart after Store.Load returned err.
 func freshnessAfter(err error) freshness {
-	switch {
-	case err == nil, errors.Is(err, rules.ErrNotFound), errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrNewer):
-		return current
+	if source.IsReadFailure(err) {
+		return unread
 	}
-	return unread
+	return current
 }
 
 // setStoredLocked records the extent that a read of the store returned. was is r.stored from before the read. If a
@@ -126,16 +135,22 @@ func (r *Cart) setStoredLocked(stored, was extent) {
 	}
 }
 
-// updateNonOwnedLocked refreshes a non-owned copy, unless that was done within the last tick. If neither the store nor
-// the peers respond, a cart in an active slot is served as it is, because its owners may be down too. For other carts it
+// updateNonOwnedLocked refreshes a non-owned copy, unless that was done within the last tick. If no copy
+// responds, a cart in an active slot is served as it is, because its owners may be down too. For other carts it
 // returns an error. It releases r.mu while it waits.
-func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart) error {
+func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart, scope source.Scope) error {
+	if r.durable != nil && r.durable.Erased { // a tombstone never changes
+		return nil
+	}
 	minTick := t.ticks.Load()
 	if r.refreshedAt < minTick {
 		over, stop := t.Scheduler.After(source.LoadWait)
 		defer stop()
 		t.refreshLocked(r)
 		r.awaitLocked(ctx, over, func() bool { return r.freshness != refreshing || r.refreshedAt >= minTick })
+	}
+	if r.refreshedAt < minTick && r.freshness == unread && t.Mode.SharesStore() {
+		t.refreshWithoutStoreLocked(r, scope)
 	}
 	sh := t.shard(r.id)
 	sh.mu.Lock()
@@ -149,6 +164,20 @@ func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart) error {
 		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the cart from its owners; retry", Err: ctx.Err()}
 	}
 	return nil
+}
+
+// refreshWithoutStoreLocked refreshes a non-owned copy that neither the store nor the peers' memory has provided. It releases r.mu
+// while it waits.
+func (t *Table) refreshWithoutStoreLocked(r *Cart, scope source.Scope) {
+	r.waiting++ // prevents eviction
+	r.mu.Unlock()
+	result := t.searchWithoutStore(t.Tasks.Context(), r.id, scope)
+	r.mu.Lock()
+	r.waiting--
+	t.joinFragmentsLocked(r)
+	if result.found {
+		r.refreshedAt = t.ticks.Load() + 1
+	}
 }
 
 // Invalidate makes the next request refresh a non-owned copy, however recent it is. Requests that span several carts

@@ -16,12 +16,18 @@ import (
 // Every holder of a change retains it for [Options.DatabaseLag] after it was saved, even if the cart is evicted or was
 // never loaded. The next load of the cart joins the retained changes, so they stay visible. Package failover saves them again
 // if the database may have been rolled back. The changes themselves are kept in the shards.
+//
+// The node that saves changes from another region's log retains them too. They have a limit of their own, because one pull can
+// exceed all memory.
 type retention struct {
 	periodLength time.Duration // 0 if retention is disabled
 	limit        int64         // in bytes
 
 	current  atomic.Int32 // the current period; 0 if retention is disabled
-	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
+	counters struct{ carts, bytes, pulledBytes, dropped, resaved atomic.Int64 }
+
+	// unretained counts the pulled carts that did not fit, for each of the recent periods.
+	unretained [generations]atomic.Int64
 
 	// Only AdvancePeriod uses these.
 	droppedBefore int64 // the total at the start of the current period
@@ -50,8 +56,10 @@ const (
 	// Retained changes may use 1/retainedShare of the memory budget in addition to it, but at least minRetained.
 	retainedShare = 4
 	minRetained   = 32 << 20
-	sizeRetained  = 64 // a cart's entry in a generation
-	sizeRun       = 32 // one run of deltas in that entry
+	// Pulled changes may use a further 1/pulledShare of that.
+	pulledShare  = 4
+	sizeRetained = 64 // a cart's entry in a generation
+	sizeRun      = 32 // one run of deltas in that entry
 )
 
 // Retained describes the saved changes that a node keeps in case the database fails over, apart from its resident
@@ -61,6 +69,8 @@ type Retained struct {
 	Bytes   int64 // estimated memory
 	Dropped int64 // carts dropped early for lack of memory, since startup
 	Resaved int64 // carts saved again after a possible rollback, since startup
+
+	Unretained int64 // carts that were pulled from other regions within the lag, but did not fit
 }
 
 func (ret *retention) now() period { return period(ret.current.Load()) }
@@ -70,7 +80,11 @@ func (ret *retention) recent(saved period) bool { return saved > 0 && ret.now()-
 
 func (ret *retention) read() Retained {
 	c := &ret.counters
-	return Retained{int(c.carts.Load()), c.bytes.Load(), c.dropped.Load(), c.resaved.Load()}
+	r := Retained{Carts: int(c.carts.Load()), Bytes: c.bytes.Load() + c.pulledBytes.Load(), Dropped: c.dropped.Load(), Resaved: c.resaved.Load()}
+	for i := range ret.unretained {
+		r.Unretained += ret.unretained[i].Load()
+	}
+	return r
 }
 
 // Period returns the interval at which [Table.AdvancePeriod] must be called while the database is reachable.
@@ -79,6 +93,7 @@ func (t *Table) Period() time.Duration { return t.retention.periodLength }
 // AdvancePeriod drops the changes that have been retained for the whole lag. Calls must not overlap.
 func (t *Table) AdvancePeriod() {
 	ret := &t.retention
+	ret.unretained[(ret.now()+1)%generations].Store(0)
 	ret.current.Add(1)
 	for i := range t.shards {
 		t.shards[i].expireRetained()
@@ -95,8 +110,31 @@ func (t *Table) AdvancePeriod() {
 // generation holds a shard's retained changes from one period. Each cart has a list of runs, encoded like
 // fragment.encoded.
 type generation struct {
-	saved period
-	carts map[rules.ID][][]byte
+	saved  period
+	pulled bool
+	carts  map[rules.ID][][]byte
+}
+
+// bytesOf returns the counter that g's changes belong to.
+func (ret *retention) bytesOf(g *generation) *atomic.Int64 {
+	if g.pulled {
+		return &ret.counters.pulledBytes
+	}
+	return &ret.counters.bytes
+}
+
+// RetainPulled retains a state from another region that has just been saved without loading its cart.
+func (t *Table) RetainPulled(id rules.ID, state *crdt.State) {
+	if t.retention.now() == 0 {
+		return
+	}
+	d := &crdt.Delta{State: *state}
+	f := fragment{pulled: true}
+	f.append(crdt.AppendDelta(nil, d), spanOf(d), t.Clock.Elapsed())
+	sh := t.shard(id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	sh.retainLocked(id, &f)
 }
 
 // retainLocked retains a saved fragment. A tombstone replaces the cart's earlier retained changes.
@@ -110,18 +148,26 @@ func (sh *shard) retainLocked(id rules.ID, f *fragment) {
 		return
 	}
 	g := &sh.retained[saved%generations]
+	size := int64(sizeRun + cap(f.encoded))
+	if f.pulled {
+		g = &sh.retained[generations+saved%generations]
+		if ret.counters.pulledBytes.Load()+size > ret.limit/pulledShare {
+			ret.unretained[saved%generations].Add(1)
+			return
+		}
+	}
 	if g.saved != saved {
 		ret.clearLocked(g)
-		*g = generation{saved, make(map[rules.ID][][]byte)}
+		*g = generation{saved: saved, pulled: f.pulled, carts: make(map[rules.ID][][]byte)}
 	}
 	runs := g.carts[id]
 	if runs == nil {
 		ret.counters.carts.Add(1)
-		ret.counters.bytes.Add(sizeRetained)
+		size += sizeRetained
 	}
 	g.carts[id] = append(runs, f.encoded)
-	total := ret.counters.bytes.Add(int64(sizeRun + cap(f.encoded)))
-	if total > ret.limit {
+	ret.bytesOf(g).Add(size)
+	if ret.counters.bytes.Load() > ret.limit {
 		sh.shedLocked()
 	}
 }
@@ -134,7 +180,7 @@ func (g *fragment) savedOr(now period) period {
 	return now
 }
 
-// shedLocked drops the shard's oldest retained changes until the total is within the limit.
+// shedLocked drops the oldest of the region's own retained changes in the shard, until their total is within the limit.
 func (sh *shard) shedLocked() {
 	ret := &sh.table.retention
 	for i := range period(generations) {
@@ -184,7 +230,7 @@ func (ret *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
 		size += sizeRun + cap(run)
 	}
 	ret.counters.carts.Add(-1)
-	ret.counters.bytes.Add(int64(-size))
+	ret.bytesOf(g).Add(int64(-size))
 	return runs
 }
 
@@ -196,7 +242,7 @@ func (ret *retention) clearLocked(g *generation) {
 	*g = generation{}
 }
 
-// forgetRetainedLocked drops all retained changes of a cart, because it was erased.
+// forgetRetainedLocked drops all retained changes of a cart.
 func (sh *shard) forgetRetainedLocked(id rules.ID) {
 	for i := range sh.retained {
 		sh.table.retention.removeLocked(&sh.retained[i], id)
@@ -227,6 +273,19 @@ func (sh *shard) retains(id rules.ID) bool {
 	return false
 }
 
+// retainedPartsLocked returns a cart's retained changes as saved fragments, and leaves them in place.
+func (sh *shard) retainedPartsLocked(id rules.ID) (parts []fragment) {
+	for i := range sh.retained {
+		g := &sh.retained[i]
+		for _, run := range g.carts[id] {
+			part := fragment{encoded: run, safe: true, saved: true, pulled: g.pulled, savedIn: g.saved}
+			part.span = spanOf(part.delta())
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
 // lendRetained turns a cart's retained changes into fragments, so that the load in progress joins them. Any that it
 // does not join are retained again afterward.
 func (sh *shard) lendRetained(id rules.ID) {
@@ -239,18 +298,16 @@ func (sh *shard) lendRetained(id rules.ID) {
 // them already.
 func (sh *shard) reinstateLocked(id rules.ID) {
 	t := sh.table
-	for i := range sh.retained {
-		g := &sh.retained[i]
-		for _, run := range t.retention.removeLocked(g, id) {
-			part := fragment{encoded: run, safe: true, saved: true, savedIn: g.saved}
-			part.span = spanOf(part.delta())
-			f := sh.fragmentsForLocked(id)
-			if !f.unsaved {
-				f.since = t.Clock.Elapsed() // in case the store turns out to have lost it
-			}
-			f.deltas = append(f.deltas, part)
-		}
+	parts := sh.retainedPartsLocked(id)
+	if len(parts) == 0 {
+		return
 	}
+	sh.forgetRetainedLocked(id)
+	f := sh.fragmentsForLocked(id)
+	if !f.unsaved {
+		f.since = t.Clock.Elapsed() // in case the store turns out to have lost it
+	}
+	f.deltas = append(f.deltas, parts...)
 }
 
 // Overloaded reports whether more unsaved changes would take capacity from requests.
@@ -344,10 +401,18 @@ func (t *Table) RecentChanges(shard int) (all []store.Change) {
 	defer sh.mu.Unlock()
 	oldest := t.retention.now() + 1
 	for i := range period(generations) {
-		for id, runs := range sh.retained[(oldest+i)%generations].carts {
-			for _, run := range runs {
-				all = append(all, store.Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
-			}
+		at := (oldest + i) % generations
+		all = sh.retained[generations+at].appendTo(all)
+		all = sh.retained[at].appendTo(all)
+	}
+	return all
+}
+
+// appendTo appends the changes of g as deltas. The caller must hold the lock of g's shard.
+func (g *generation) appendTo(all []store.Change) []store.Change {
+	for id, runs := range g.carts {
+		for _, run := range runs {
+			all = append(all, store.Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
 		}
 	}
 	return all

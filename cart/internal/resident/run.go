@@ -16,6 +16,7 @@ type fragment struct {
 	safe    bool   // a write quorum holds it
 	taken   bool   // it is in the current commit
 	saved   bool   // the store has it; it is kept while a load that may have read the store earlier is in progress
+	pulled  bool   // it was pulled from another region, and is retained under a separate limit
 	savedIn period // when it was saved, if it comes from the retained changes; otherwise 0
 }
 

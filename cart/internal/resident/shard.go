@@ -25,9 +25,9 @@ type shard struct {
 	suspects  map[rules.ID]uint64     // indexed versions that differed in the last scan, of carts not in memory
 	slots     [slotsPerShard]slot
 	digests   [slotsPerShard]uint64
-	retained  [generations]generation
-	partial   bool          // the index has only the carts in memory
-	erasures  offheap.Table // erased carts that a partial index lacks, with the tick at which they became known
+	retained  [2 * generations]generation // the region's own changes, and then the pulled ones
+	partial   bool                        // the index has only the carts in memory
+	erasures  offheap.Table               // erased carts that a partial index lacks, with the tick at which they became known
 
 	own       shardSlots         // this node receives all their changes
 	handover  shardSlots         // kept until their owners have them

@@ -49,6 +49,10 @@ type Table struct {
 	outbound   outboundCarts
 	preloads   preloads
 
+	searchBudgets [source.Scopes]missBudget
+	absences      absences
+	looks         atomic.Int64 // calls of Look that are in progress
+
 	queue      *flush.Queue[*Change]
 	backlog    flush.Ages // the dirty carts, if saves are deferred
 	losses     flush.Losses
@@ -115,6 +119,8 @@ type counters struct {
 	evictions   atomic.Int64
 	lags        latency.Lags
 
+	searchesFound, searchesMissed, searchesRefused atomic.Int64 // see Searches
+
 	commits       atomic.Int64
 	commitLatency latency.Histogram
 	lastCommit    atomic.Int64 // when the latest successful commit ended, in elapsed nanoseconds
@@ -135,6 +141,14 @@ type Stats struct {
 	Commits                       latency.Latencies
 	Retained                      Retained
 	Abroad                        map[string]latency.Lag
+	Searches                      Searches
+}
+
+// Searches counts the searches for a cart in other regions.
+type Searches struct {
+	Found   int64
+	Missed  int64 // no region provided the cart in time
+	Refused int64 // not started, because too many others have recently missed
 }
 
 // Stats returns the current statistics.
@@ -150,6 +164,7 @@ func (t *Table) Stats() Stats {
 		Commits:     t.counters.commitLatency.Read(),
 		Retained:    t.retention.read(),
 		Abroad:      t.counters.lags.Read(t.Clock.Elapsed()),
+		Searches:    Searches{t.counters.searchesFound.Load(), t.counters.searchesMissed.Load(), t.counters.searchesRefused.Load()},
 	}
 	if t.Mode.Clustered() {
 		stats.FlushPause = t.queue.Pause()

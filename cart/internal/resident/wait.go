@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// ContextWait limits how long a request waits for this node to catch up with the client's context.
+	// ContextWait limits how long a request waits for this node to catch up with the client's context, unless other regions
+	// have been asked and have not replied yet.
 	ContextWait = 250 * time.Millisecond
 	// RefreshAfter is the interval at which the cart is refreshed from the store and the peers during that wait.
 	RefreshAfter = 50 * time.Millisecond
@@ -83,6 +84,12 @@ func (r *Cart) awaitContextLocked(ctx context.Context, c *rules.Context, at func
 			break
 		}
 		t.refreshLocked(r)
+		if waited == 0 {
+			t.startSearchLocked(r)
+		}
+	}
+	if r.searching && r.awaitForLocked(ctx, searchWait, func() bool { return ready() || !r.searching }) && ready() {
+		return r.CheckFormat()
 	}
 	if ctx.Err() != nil {
 		return ErrContextUnavailable

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/base/lookup"
 )
 
 // Peers is a node's replicator, with its optional interfaces resolved once. A standalone node has one without peers.
@@ -70,54 +70,26 @@ func (p *Peers) QuorumReachable() bool { return p.Peers() >= p.Tolerate }
 // RegionsReachable reports whether enough nodes of remote regions are reachable to form a write quorum.
 func (p *Peers) RegionsReachable() bool { return p.Abroad() >= p.Tolerate }
 
-// Reach says which nodes a fetch asks.
+// Reach says which nodes a fetch asks. Each also asks the regions that this one is known to be behind.
 type Reach uint8
 
 // The reaches of a fetch.
 const (
 	ThisRegion Reach = iota
 	AllRegions
-	OwnersStores // like ThisRegion, and the owners also read the shared store
-	Holders      // like ThisRegion, but only the owners and the nodes that may hold the slot for them
+	Holders // like ThisRegion, but only the owners and the nodes that may hold the slot for them
 )
 
 // States returns other nodes' durable states of a cart, and whether every node gave a definite response.
 func (p *Peers) States(id rules.ID, reach Reach) (states []*crdt.State, complete bool) {
-	var reply struct {
-		payloads [][]byte
-		complete bool
-	}
-	done := make(chan struct{})
-	answer := func(payloads [][]byte, complete bool) {
-		reply.payloads, reply.complete = payloads, complete
-		close(done)
-	}
-	switch reach {
-	case OwnersStores:
-		p.FetchStored(id, answer)
-	case Holders:
-		p.FetchFromHolders(id, answer)
-	default:
-		p.Fetch(id, reach == AllRegions, answer)
-	}
-	p.env.Scheduler.Wait(done, p.env.Tasks.Context().Done(), nil)
-	if !sched.Closed(done) {
-		return nil, false
-	}
-	for _, payload := range reply.payloads {
-		d, err := crdt.DecodeDelta(payload)
-		switch {
-		case err != nil || len(d.Base) > 0:
-			p.CountMalformed()
-		case !d.Erased && len(d.VV) == 0: // the node cannot provide the cart, although it may exist
-			reply.complete = false
-		case p.Accepts(d):
-			if state, err := new(crdt.State).Apply(d); err == nil {
-				states = append(states, state)
-			}
+	copies := p.await(func(done func(lookup.Result)) {
+		if reach == Holders {
+			p.FetchFromHolders(id, withResult(done))
+		} else {
+			p.Fetch(id, reach == AllRegions, withResult(done))
 		}
-	}
-	return states, reply.complete
+	})
+	return copies.States, !copies.Unavailable
 }
 
 // MaxAhead is how far in the future a peer's timestamp may be. A hybrid logical clock continues from the largest

@@ -19,6 +19,8 @@ type Store struct {
 
 	// Down is set if the last periodic probe, or the last read of the change log, failed.
 	Down atomic.Bool
+	// readFailed is set if the last read of a cart failed.
+	readFailed atomic.Bool
 
 	// These are nil if the store does not implement them.
 	Lister      store.Lister
@@ -35,6 +37,7 @@ type Store struct {
 	Bookmarks   store.Bookmarker
 	emptiness   store.EmptinessDetector
 	monitor     store.Monitored
+	standby     StandbyReader
 
 	// These default to basicStore.
 	store.NewerDetector
@@ -61,6 +64,7 @@ func newStore(e *Env, o Options) *Store {
 		Bookmarks:   storeAs[store.Bookmarker](o.Store, nil),
 		emptiness:   storeAs[store.EmptinessDetector](o.Store, nil),
 		monitor:     storeAs[store.Monitored](o.Store, nil),
+		standby:     storeAs[StandbyReader](o.Store, nil),
 
 		NewerDetector:    storeAs[store.NewerDetector](o.Store, basicStore{}),
 		RollbackDetector: storeAs[store.RollbackDetector](o.Store, basicStore{}),
@@ -123,16 +127,35 @@ func (l *Lookup) Result() (*crdt.State, error) {
 func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
 	defer cancel()
-	return s.Load(ctx, id)
+	state, err := s.Load(ctx, id)
+	if failed := IsReadFailure(err); failed != s.readFailed.Load() {
+		s.readFailed.Store(failed)
+	}
+	return state, err
 }
 
-// Scope says where to look for a cart that is not in memory.
+// IsReadFailure reports whether an error of Load leaves open what the store has. A missing, damaged or newer cart is a
+// definite result.
+func IsReadFailure(err error) bool {
+	return err != nil && !errors.Is(err, rules.ErrNotFound) && !errors.Is(err, store.ErrDamaged) && !errors.Is(err, store.ErrNewer)
+}
+
+// Failing reports whether the last probe or the last read has failed, so that a slow read is not worth waiting for.
+func (s *Store) Failing() bool { return s.Down.Load() || s.readFailed.Load() }
+
+// Scope says where to look for a cart that is not in memory. Each scope includes the earlier ones.
 type Scope uint8
 
-// The scopes.
+// The scopes. From ForCustomer on, they are for requests, and the other regions are asked if the store fails.
 const (
 	StoreOnly     Scope = iota
 	StoreAndPeers       // the peers are asked if the store lacks the cart, fails, is slow or may be out of date
+	ForCustomer         // the id is derived from a customer's, so the cart often does not exist
+	ByID                // other regions are also asked for a missing cart, if this region is behind one of them
+	ByToken             // they are asked for any missing cart, because the client's credentials suggest that it exists
+	ByContext           // like ByToken, for a client that has seen the cart
+
+	Scopes // the number of scopes
 )
 
 // LookUp reads a cart. If the caller may ask the peers instead and the store is shared, it returns after SlowAfter even if the

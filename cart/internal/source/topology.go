@@ -1,5 +1,7 @@
 package source
 
+import "cartd/internal/base/lookup"
+
 // Topology is the part of a [Replicator] that depends on where the peers run and store their carts. It is separate because the
 // released interfaces cannot gain methods.
 type Topology interface {
@@ -11,20 +13,30 @@ type Topology interface {
 	SendToOtherZone(id [16]byte, state []byte, held func(holder uint64))
 	// NeedsHandover reports whether this draining node has carts that too few of the remaining peers hold.
 	NeedsHandover() bool
-	// FetchStored is like Fetch, but the cart's owners read it from the shared store.
-	FetchStored(id [16]byte, answer func(payloads [][]byte, complete bool))
 	// FetchFromHolders is like Fetch, but skips the peers that are known to hold nothing in the cart's slot.
 	FetchFromHolders(id [16]byte, answer func(payloads [][]byte, complete bool))
+	// AskPeers is like Fetch, but asks no remote region.
+	AskPeers(id [16]byte, reach lookup.Reach, done func(lookup.Result))
+	// AskRegions asks every reachable remote region for a cart, and returns their number. It calls reply once for each.
+	AskRegions(id [16]byte, reply func(lookup.Result)) (asked int)
+	// RegionsBehind returns the sorted names of the remote regions whose carts may be missing from this region's store.
+	RegionsBehind() []string
 }
 
 // noTopology stands in for a replicator that knows nothing of zones and stores.
 type noTopology struct{ replicator Replicator }
 
-func (noTopology) HoldsInOtherZone(uint64) bool                        { return false }
-func (noTopology) ReachesOtherZone() bool                              { return false }
-func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64))      {}
-func (noTopology) NeedsHandover() bool                                 { return false }
-func (noTopology) FetchStored(_ [16]byte, answer func([][]byte, bool)) { answer(nil, false) }
+func (noTopology) HoldsInOtherZone(uint64) bool                   { return false }
+func (noTopology) ReachesOtherZone() bool                         { return false }
+func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64)) {}
+func (noTopology) NeedsHandover() bool                            { return false }
+func (noTopology) AskRegions([16]byte, func(lookup.Result)) int   { return 0 }
+func (noTopology) RegionsBehind() []string                        { return nil }
+
+func (t noTopology) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
+	const lacking = false
+	t.replicator.Fetch(id, lacking, withResult(done))
+}
 
 func (t noTopology) FetchFromHolders(id [16]byte, answer func([][]byte, bool)) {
 	const lacking = false

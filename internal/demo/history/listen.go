@@ -3,6 +3,7 @@ package history
 import (
 	"cartd/cart"
 	"cartd/gossip/replication"
+	"cartd/internal/base/lookup"
 )
 
 // Replicator wraps a node's replicator so that the recorder sees the deltas that the node creates and the payloads that
@@ -29,6 +30,24 @@ func (p *replicator) Fetch(id [16]byte, lacking bool, answer func(payloads [][]b
 
 func (p *replicator) FetchFromHolders(id [16]byte, answer func(payloads [][]byte, complete bool)) {
 	p.Core.FetchFromHolders(id, p.recording(id, answer))
+}
+
+func (p *replicator) AskPeers(id [16]byte, reach lookup.Reach, done func(lookup.Result)) {
+	p.Core.AskPeers(id, reach, p.recordingResult(id, done))
+}
+
+func (p *replicator) AskRegions(id [16]byte, reply func(lookup.Result)) (asked int) {
+	return p.Core.AskRegions(id, p.recordingResult(id, reply))
+}
+
+// recordingResult wraps the callback of a search.
+func (p *replicator) recordingResult(id [16]byte, next func(lookup.Result)) func(lookup.Result) {
+	return func(r lookup.Result) {
+		for _, payload := range r.Payloads {
+			p.recorder.arrived(p.node, id, payload)
+		}
+		next(r)
+	}
 }
 
 // recording wraps the callback of a fetch.

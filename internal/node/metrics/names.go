@@ -37,6 +37,8 @@ var (
 	mHedges      = describe("hedges_total", "Writes also committed to the database because peers were slow to acknowledge them.")
 	mAskedRemote = describe("asked_abroad_total",
 		"Times that remote regions were asked to hold a cart because neither a local write quorum nor the database was available.")
+	mSearches = describe("region_searches_total",
+		"Searches for a cart in other regions, by result: found, missed, or refused because too many others had recently missed.", "result")
 
 	mRetained        = describe("retained_carts", "Carts whose saved changes are retained for --database-lag, in case a failover loses them.")
 	mRetainedBytes   = describe("retained_bytes", "Memory used by retained changes, in addition to --memory.")

@@ -215,6 +215,7 @@ type Carts struct {
 	PendingReviews  int     `json:"pending_reviews"`   // entries of the review queue that this node could not finish yet
 
 	Retained Retained `json:"retained"`
+	Searches Searches `json:"searches"`
 
 	// Writes since startup.
 	AckedByPeers    int64 `json:"acknowledged_by_peers"`
@@ -224,12 +225,21 @@ type Carts struct {
 	AskedAbroad     int64 `json:"asked_abroad"`        // times that remote regions were asked to hold a cart
 }
 
+// Searches counts the searches for a cart in other regions since startup.
+type Searches struct {
+	Found   int64 `json:"found"`
+	Missed  int64 `json:"missed"`
+	Refused int64 `json:"refused"` // not started, because too many others had recently missed
+}
+
 // Retained counts the carts that were saved within --database-lag, and are kept in case a failover loses them.
 type Retained struct {
 	Carts   int   `json:"carts"`
 	Bytes   int64 `json:"bytes"`
 	Dropped int64 `json:"dropped"` // dropped early since startup, because memory was full
 	Resaved int64 `json:"resaved"` // saved again since startup
+
+	Unretained int64 `json:"unretained"` // pulled from other regions within --database-lag, but not kept for lack of memory
 }
 
 // Store is the status of the node's PostgreSQL database or SQLite file.
@@ -261,6 +271,7 @@ type Store struct {
 	Journal      int64     `json:"journal_bytes"`
 	Size         int64     `json:"size_bytes,omitempty"` // size of the files or tables, once it is known
 	Disk         *Disk     `json:"disk,omitempty"`       // the file system of --data-dir
+	Standby      *Standby  `json:"standby,omitempty"`    // nil unless this node is in a cluster and uses PostgreSQL
 
 	Latencies cart.Latencies `json:"-"` // commit latencies
 }

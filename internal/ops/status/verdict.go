@@ -66,6 +66,7 @@ func Judge(doc *Document) []Finding {
 	if doc.Store != nil && doc.Carts != nil {
 		all.holders(doc)
 		all.store(doc)
+		all.standby(doc)
 		all.backlog(doc)
 	}
 	all.links(doc)
@@ -213,6 +214,10 @@ func (all *findings) store(doc *Document) {
 	}
 	if n := doc.Carts.Retained.Dropped; n > 0 {
 		all.add(OK, "retained", "failover buffer full; saved carts dropped before --database-lag had passed: %d", n)
+	}
+	if n := doc.Carts.Retained.Unretained; n > 0 {
+		all.add(OK, "retained", "carts pulled from other regions that do not fit into the failover buffer: %d; "+
+			"after a failover within --database-lag they must be pulled again", n)
 	}
 	if s.Newer > 0 { // OK, so that it does not block the rolling restart that fixes it
 		all.add(OK, "newer", "stored carts written by a later release: %d; they are kept, and get 503 until this node is upgraded", s.Newer)
@@ -366,7 +371,7 @@ func (all *findings) upgrade(doc *Document) {
 	remedy := "if one is permanently lost, run cartd regions forget " + nameOrPlaceholder(doc.RecalledRegions)
 	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
 	case doc.AwaitsRegions:
-		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; "+
+		all.add(AtRisk, "waiting", "unknown carts get 503, and customers and checkout are disabled until a remote region is reached or found in the %s; "+
 			"if no other region will come back, restart without --join-wan", doc.storeName())
 	case recalled == "":
 	case doc.Ready && doc.Wire < replication.MaxWire && len(doc.Outdated) == 0:

@@ -1,0 +1,149 @@
+package replication
+
+import (
+	"context"
+	"time"
+
+	"cartd/internal/base/lookup"
+	"cartd/internal/base/slots"
+)
+
+// A request asks for a [lookup.Verdict] with a flag in its number, and the response has the verdict in the bits below that flag.
+// An earlier release returns the number unchanged, which reads as no verdict, so the two need no wire version.
+const (
+	wantsVerdict = 1 << 62
+	verdictShift = 59
+	verdictMask  = 7
+	requestMask  = 1<<verdictShift - 1
+)
+
+// verdictOf returns the verdict of a kindFetched item. Without an explicit one, a missing cart is not definitely absent.
+func verdictOf(response *item) lookup.Verdict {
+	verdict := lookup.Verdict(response.n >> verdictShift & verdictMask)
+	switch {
+	case response.m == 1:
+		return lookup.Found
+	case verdict == 0:
+		return lookup.NotFound
+	case verdict == lookup.Found: // it has no payload
+		return lookup.Unavailable
+	}
+	return verdict
+}
+
+// serveWithVerdict starts the response to a request that wants a verdict. It returns false if the request does not, or if Carts
+// gives none.
+func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) (served bool) {
+	responder, ok := c.o.Carts.(lookup.Responder)
+	if !ok || request&wantsVerdict == 0 {
+		return false
+	}
+	c.mu.Lock()
+	link, remote := p.generation, p.region != nil
+	wasFilling := c.fillingLocked(slots.Of(id)) // the cart may be filled in after the lookup
+	c.mu.Unlock()
+	responder.Look(id, remote, func(reply lookup.Reply) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if p.generation != link {
+			return
+		}
+		if reply.Verdict == lookup.Absent && wasFilling {
+			reply.Verdict = lookup.NotFound
+		}
+		c.sendVerdictLocked(p, id, request, reply)
+	})
+	return true
+}
+
+func (c *Core) sendVerdictLocked(p *peer, id [16]byte, request uint64, reply lookup.Reply) {
+	response := item{kind: kindFetched, id: id, n: request&requestMask | uint64(reply.Verdict)<<verdictShift}
+	if reply.Verdict == lookup.Found {
+		response.m, response.body = 1, reply.Payload
+	}
+	if p.region != nil {
+		c.sendItemLocked(p, response)
+		return
+	}
+	c.offerLocked(p, entry{encoded: response.encode()}, time.Time{})
+}
+
+// serveRemoteFetch responds to a fetch from a remote region. It loads the cart if necessary, because the requester
+// cannot read this region's database. If the load fails and no verdict can say so, it sends nothing, because an empty response
+// would mean that the cart does not exist.
+func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
+	if c.serveWithVerdict(p, it.id, it.n) {
+		return
+	}
+	payload, err := c.o.Carts.Durable(ctx, it.id)
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sendItemLocked(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
+}
+
+// maxReloads limits how many of a peer's fetches may wait for the local store. Further ones would time out anyway.
+const maxReloads = 1024
+
+// serveFetch responds to a fetch from a peer in this region. It responds immediately, unless the cart may be in the
+// local store. That lookup runs in a job, so that the link never blocks on disk I/O.
+func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
+	payload, known := c.o.Carts.Recall(id)
+	if !known {
+		if load := c.o.Carts.Reload(id); load != nil {
+			c.serveFetchFromDisk(p, id, request, load)
+			return
+		}
+	}
+	c.sendFetchResponse(p, id, request, payload, known)
+}
+
+// serveLoad is like serveFetch, but reads a cart that is not in memory from the shared database.
+func (c *Core) serveLoad(p *peer, id [16]byte, request uint64) {
+	if c.serveWithVerdict(p, id, request) {
+		return
+	}
+	c.serveFetchFromDisk(p, id, request, func(ctx context.Context) ([]byte, bool) {
+		payload, err := c.o.Carts.Durable(ctx, id)
+		if err != nil || payload == nil {
+			return c.o.Carts.Recall(id)
+		}
+		return payload, true
+	})
+}
+
+// serveFetchFromDisk starts a job that responds to a fetch with the result of load. If p already has maxReloads such
+// jobs, the fetch gets no response. The job does nothing if the fetch has timed out or the link has changed by the time
+// it runs.
+func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p.reloads == maxReloads {
+		return
+	}
+	p.reloads++
+	came, link := c.o.Now(), p.generation
+	c.o.Spawn(^p.start, func(ctx context.Context) {
+		if c.o.Now().Sub(came) < fetchWait && c.isCurrent(p, link) {
+			payload, known := load(ctx)
+			c.sendFetchResponse(p, id, request, payload, known)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		p.reloads--
+	})
+}
+
+// sendFetchResponse sends p the response to its fetch request. The payload is included only if known is true.
+func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload []byte, known bool) {
+	reply := item{kind: kindFetched, id: id, n: request}
+	if known {
+		reply.m, reply.body = 1, payload
+	}
+	encoded := reply.encode()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.offerLocked(p, entry{encoded: encoded}, time.Time{})
+}
