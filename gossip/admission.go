@@ -66,7 +66,7 @@ func (a *admission) checkAnnouncement(n *memberlist.Node) error {
 	return errNotCompared
 }
 
-// checkRefused returns errDatabase if the process has been refused.
+// checkRefused returns errDatabase if the process has been refused, or its admission is withheld.
 func (a *admission) checkRefused(start uint64) error {
 	if p, known := a.roster.Get(start); known && !p.Admitted {
 		return errDatabase
@@ -106,7 +106,7 @@ func (a *admission) checkJoin(nodes []*memberlist.Node) error {
 	return fmt.Errorf("%w: %s", errDatabase, strings.Join(refused, ", "))
 }
 
-// awaitDecisions returns once each of the processes is admitted or refused, or the node stops.
+// awaitDecisions returns once each of the processes is admitted, withheld or refused, or the node stops.
 func (a *admission) awaitDecisions(processes []samedb.Process) {
 	var pending []<-chan struct{}
 	a.mu.Lock()

@@ -106,11 +106,18 @@ func (a *admission) compare(conn authConn) error {
 	return nil
 }
 
-// record passes a result to the roster, and acts on a change of the verdict.
+// record passes a result to the roster, and acts on a change of the verdict or the admission.
 func (a *admission) record(with samedb.Process, result samedb.Result) {
 	n := a.node
 	switch p, before := a.roster.Record(with, result, time.Now()); {
-	case p.Verdict == before:
+	case p.Withheld() && !before.Withheld():
+		n.o.Logger.Info("gossip: not admitting a node yet, because only one of the two nodes found the other's probe; "+
+			"the cause is a failover, or a --database-url that leads to a logical subscriber; comparing again", "peer", p.Name)
+		n.links.close(p.Start, errDatabase)
+	case p.Admitted && before.Withheld():
+		n.o.Logger.Info("gossip: admitting the node, because the one-way probe did not repeat", "peer", p.Name)
+		n.members.fetchAnnouncement(with)
+	case p.Verdict == before.Verdict:
 	case !p.Admitted:
 		n.o.Logger.Warn("gossip: not admitting a node that uses another database; if it belongs to this region, check --database-url on both nodes; "+
 			"otherwise give each installation its own cluster key", "peer", p.Name)
@@ -119,7 +126,7 @@ func (a *admission) record(with samedb.Process, result samedb.Result) {
 	case p.Verdict == samedb.Different:
 		n.o.Logger.Error("gossip: a member uses another database, so writes can be lost; stop the node whose --database-url is wrong, "+
 			"and merge its database into the right one with cartd restore", "peer", p.Name)
-	case before == samedb.Different:
+	case before.Verdict == samedb.Different:
 		n.o.Logger.Info("gossip: the peer now uses the same database as this node", "peer", p.Name)
 		n.members.fetchAnnouncement(with)
 	}

@@ -17,8 +17,17 @@ import (
 
 // fakeDatabase holds probes.
 type fakeDatabase struct {
-	probes sync.Map
-	down   atomic.Bool
+	probes    sync.Map
+	down      atomic.Bool
+	publisher atomic.Pointer[fakeDatabase] // if not nil, its probes are replicated to this database at once
+}
+
+func (db *fakeDatabase) has(probe int64) bool {
+	if _, found := db.probes.Load(probe); found {
+		return true
+	}
+	publisher := db.publisher.Load()
+	return publisher != nil && publisher.has(probe)
 }
 
 // databaseURL is a node's way to a database, which a test can redirect.
@@ -33,9 +42,7 @@ func (u *databaseURL) WriteProbe(_ context.Context, value int64) error {
 }
 
 func (u *databaseURL) FindProbes(_ context.Context, own, other int64) (hasOwn, hasOther bool, err error) {
-	_, hasOwn = u.Load().probes.Load(own)
-	_, hasOther = u.Load().probes.Load(other)
-	return hasOwn, hasOther, nil
+	return u.Load().has(own), u.Load().has(other), nil
 }
 
 func (n testNode) redirect(to *fakeDatabase) { n.o.Database.(*databaseURL).Store(to) }
@@ -223,5 +230,78 @@ func TestAdmissionKeepsARefusedNodeFromBridging(t *testing.T) {
 		stray := start(t, o)
 		testutil.Sleep(nextComparison)
 		expect(t, "bridge", stray.Status().Self.Bridge, false)
+	})
+}
+
+// withheld starts a region, and a newcomer on a subscriber of its database. It returns after their first comparison.
+func (w twoDatabases) withheld() (member, newcomer testNode) {
+	w.wrong.publisher.Store(w.right)
+	member = w.established(1, w.right)
+	newcomer = w.newcomer(2, w.wrong, 1)
+	testutil.Sleep(100 * time.Millisecond)
+	expect(w.t, "kept from serving", newcomer.isRefused(), true)
+	expect(w.t, "apart", linked(member) && linked(newcomer), true)
+	expect(w.t, "differences after one comparison", len(member.Databases().Different), 0)
+	return member, newcomer
+}
+
+func TestAdmissionRefusesASubscriber(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a, stray := w.withheld()
+		testutil.Sleep(2 * time.Second)
+		expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: stray.Status().Self.Name}})
+
+		w.right.down.Store(true)
+		testutil.Sleep(2 * samedb.RefusalLasts)
+		expect(t, "refused during an outage", stray.isRefused(), true)
+		expect(t, "apart", linked(a) && linked(stray), true)
+
+		w.right.down.Store(false)
+		stray.redirect(w.right)
+		testutil.Sleep(nextComparison)
+		expect(t, "linked with the right database", linked(a, stray), true)
+	})
+}
+
+func TestAdmissionAfterASingleOneWayProbe(t *testing.T) {
+	for name, next := range map[string]func(twoDatabases, testNode){
+		"same database": func(w twoDatabases, n testNode) { n.redirect(w.right) },
+		"outage":        func(w twoDatabases, _ testNode) { w.right.down.Store(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+				a, b := w.withheld()
+				next(w, b)
+				testutil.Sleep(2 * time.Second)
+				expect(t, "linked", linked(a, b), true)
+				expect(t, "report", b.Databases(), DatabaseReport{})
+			})
+		})
+	}
+}
+
+func TestAdmissionStaysWithheldDuringSilence(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a, stray := w.withheld()
+		w.network.cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
+		testutil.Sleep(samedb.RefusalLasts / 2)
+		expect(t, "kept from serving", stray.isRefused(), true)
+		w.network.heal([]string{"10.0.0.1"}, []string{"10.0.0.2"})
+		testutil.Sleep(nextComparison)
+		expect(t, "refused", stray.isRefused(), true)
+		expect(t, "apart", linked(a) && linked(stray), true)
+	})
+}
+
+func TestAdmissionOnlyReportsAMemberOnASubscriber(t *testing.T) {
+	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
+		a, b := w.established(1, w.right), w.established(2, w.right, 1)
+		w.wrong.publisher.Store(w.right)
+		b.redirect(w.wrong)
+		for range (samedb.SampleEvery + nextComparison) / time.Second {
+			testutil.Sleep(time.Second)
+			expect(t, "linked", linked(a, b), true)
+		}
+		expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: b.Status().Self.Name, Member: true}})
 	})
 }

@@ -25,6 +25,7 @@ const (
 	Unknown Verdict = iota // a node could not use its database, or the database lost a probe
 	Same
 	Different
+	OneWay // exactly one node found its own probe without the other's
 )
 
 // Standing says how much weight a node's refusal has. The values are sent to peers, so they must never change.
@@ -78,14 +79,20 @@ func Compare(ctx context.Context, conn io.ReadWriter, db Database, standing Stan
 	return Result{judge(ours, theirs), peer.Standing, failure}, nil
 }
 
+func (s sighting) ownOnly() bool { return s.Own && !s.Other }
+
+func (s sighting) both() bool { return s.Own && s.Other }
+
 func judge(ours, theirs sighting) Verdict {
 	switch {
-	case ours != theirs, !ours.Own:
-		return Unknown
-	case ours.Other:
+	case ours.ownOnly() && theirs.ownOnly():
+		return Different
+	case ours.ownOnly(), theirs.ownOnly():
+		return OneWay
+	case ours.both() && theirs.both():
 		return Same
 	}
-	return Different
+	return Unknown
 }
 
 func writeProbe(ctx context.Context, db Database) (int64, error) {

@@ -59,8 +59,11 @@ func FuzzCompare(f *testing.F) {
 		}{bytes.NewReader(sent), io.Discard}
 		result, err := Compare(t.Context(), conn, ownProbesOnly{}, Newcomer)
 		want := Unknown
-		if len(sent) >= 11 && [8]byte(sent) != [8]byte{} && sent[9] != 0 && sent[10] == 0 {
-			want = Different
+		if len(sent) >= 11 && [8]byte(sent) != [8]byte{} {
+			want = OneWay
+			if sent[9] != 0 && sent[10] == 0 {
+				want = Different
+			}
 		}
 		if result.Verdict != want {
 			t.Errorf("got the verdict %d (%v), want %d", result.Verdict, err, want)

@@ -10,6 +10,9 @@ import (
 const (
 	// RetryEvery is the interval of comparisons with a process, unless the last one found the same database.
 	RetryEvery = 3 * time.Second
+	// recheckAfter replaces RetryEvery after a first one-way result. One-way results within this time count as one, because
+	// two nodes often dial each other at once, and a single failover can affect both comparisons.
+	recheckAfter = 500 * time.Millisecond
 	// SampleEvery is the interval at which a node compares itself with one of its other peers. One is enough, because a node
 	// whose URL now leads elsewhere differs from all of them.
 	SampleEvery = 10 * time.Second
@@ -29,15 +32,46 @@ type Process struct {
 // Peer is the outcome of all comparisons with a process.
 type Peer struct {
 	Process
-	Verdict  Verdict // the latest one other than Unknown, if any
+	Verdict  Verdict // Same or Different, whichever was found last; Unknown before that
 	Standing Standing
 	Admitted bool
 	Seed     bool // a join of one of this node's seeds failed because of this process
 	Responds bool // it completed the latest comparison
 
-	settled  bool // the latest comparison found the same database
-	compared time.Time
-	seen     time.Time // when it last responded or was linked
+	settled     bool      // the latest comparison found the same database
+	oneWaySince time.Time // when the current run of one-way results began; zero if the latest result was another
+	compared    time.Time
+	seen        time.Time // when it last responded or was linked
+}
+
+// Withheld reports whether the process is neither admitted nor refused, because a one-way result awaits confirmation.
+func (p Peer) Withheld() bool { return !p.Admitted && p.unconfirmed() }
+
+// unconfirmed reports whether a repetition of the latest, one-way result would change the verdict.
+func (p Peer) unconfirmed() bool { return !p.oneWaySince.IsZero() && p.Verdict != Different }
+
+// admissible reports whether no result speaks against the process.
+func (p Peer) admissible() bool { return p.oneWaySince.IsZero() && p.Verdict != Different }
+
+// interval returns the minimum time between comparisons with the process.
+func (p Peer) interval() time.Duration {
+	if p.unconfirmed() {
+		return recheckAfter
+	}
+	return RetryEvery
+}
+
+// apply updates the verdict with that of one comparison.
+func (p *Peer) apply(verdict Verdict, now time.Time) {
+	switch {
+	case verdict != OneWay:
+		p.Verdict = cmp.Or(verdict, p.Verdict)
+		p.oneWaySince = time.Time{}
+	case p.oneWaySince.IsZero():
+		p.oneWaySince = now
+	case now.Sub(p.oneWaySince) >= recheckAfter:
+		p.Verdict = Different
+	}
 }
 
 // Difference is a process that has another database.
@@ -65,20 +99,20 @@ func (r *Roster) Get(start uint64) (Peer, bool) {
 	return Peer{}, false
 }
 
-// Record applies the result of a comparison. It returns the new record and the previous verdict.
-func (r *Roster) Record(with Process, result Result, now time.Time) (after Peer, before Verdict) {
+// Record applies the result of a comparison. It returns the new record and the previous one.
+func (r *Roster) Record(with Process, result Result, now time.Time) (after, before Peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.peerLocked(with, now)
-	before = p.Verdict
-	p.Verdict = cmp.Or(result.Verdict, before)
+	before = *p
+	p.apply(result.Verdict, now)
 	p.Standing = result.Standing
-	p.Admitted = p.Admitted || p.Verdict != Different
+	p.Admitted = p.Admitted || p.admissible()
 	p.Responds = true
 	p.settled = result.Verdict == Same
 	p.compared, p.seen = now, now
 	r.err = result.Err
-	if before == Same && p.Verdict == Different { // the other peers show which of the two nodes has moved
+	if before.Verdict == Same && p.Verdict == Different { // the other peers show which of the two nodes has moved
 		for _, other := range r.peers {
 			other.settled = false
 		}
@@ -86,12 +120,13 @@ func (r *Roster) Record(with Process, result Result, now time.Time) (after Peer,
 	return *p, before
 }
 
-// RecordSilence records that a process did not complete a comparison. That is no reason to refuse it.
+// RecordSilence records that a process did not complete a comparison. That is no reason to refuse it, nor to admit
+// one that is refused or withheld.
 func (r *Roster) RecordSilence(with Process, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.peerLocked(with, now)
-	p.Admitted = p.Admitted || p.Verdict != Different
+	p.Admitted = p.Admitted || p.admissible()
 	p.Responds = false
 	p.settled = false
 	p.compared = now
@@ -130,7 +165,7 @@ func (r *Roster) Due(linked []uint64, now time.Time) (due []Process) {
 		switch {
 		case p.expired(now):
 			delete(r.peers, start)
-		case p.Admitted && !isLinked, now.Sub(p.compared) < RetryEvery:
+		case p.Admitted && !isLinked, now.Sub(p.compared) < p.interval():
 		case !p.settled:
 			due = append(due, p.Process)
 		case oldest == nil || p.compared.Before(oldest.compared):
@@ -144,7 +179,7 @@ func (r *Roster) Due(linked []uint64, now time.Time) (due []Process) {
 	return due
 }
 
-func (p *Peer) expired(now time.Time) bool {
+func (p Peer) expired(now time.Time) bool {
 	if p.Admitted {
 		return now.Sub(p.seen) > admissionLasts
 	}
