@@ -37,8 +37,11 @@ func (s *Store) WriteProbe(ctx context.Context, value int64) error {
 		if !usable {
 			return errNoProbes
 		}
-		_, err := s.writers.Exec(ctx, insertProbe, value)
-		return err
+		// Begin uses READ COMMITTED. Under a stricter default, concurrent probes would abort each other.
+		return pgx.BeginFunc(ctx, s.writers, func(tx pgx.Tx) error {
+			_, err := tx.Exec(ctx, insertProbe, value)
+			return err
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("postgres: write a probe: %w", err)
