@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/api/internal/clientlimit"
+	"cartd/cart/rules"
 
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/cors"
@@ -115,10 +116,32 @@ func (s *Server) limitHandling(maxCount int) MiddlewareFunc {
 	}
 }
 
+// rejectWhileRefused returns middleware that responds with 503 while refused returns true. Load balancers may send
+// requests to an unready node, and a client would discard its cart after a 404.
+func (s *Server) rejectWhileRefused(refused func() bool) MiddlewareFunc {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if refused() {
+				s.fail(w, r, &problem{
+					kind: kindOf[rules.Unavailable],
+					detail: "this node has not been admitted to its region, so nothing was read or changed; retry at another node; " +
+						"/readyz on its admin address shows the exact cause",
+				})
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+	}
+}
+
 // guards returns the middleware chains for the API's routes: direct for ordinary requests, and streams for event
 // streams.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	g, counters := o.Guard, newLimitCounters(o.Metrics)
+	if o.Refused != nil {
+		direct = append(direct, s.rejectWhileRefused(o.Refused))
+		streams = append(streams, s.rejectWhileRefused(o.Refused))
+	}
 	if g.Rate > 0 {
 		l := newLimiter(g.Rate, g.Burst)
 		requests := newConcurrencyLimiter(g.Burst, "requests", time.Second, counters.concurrency)

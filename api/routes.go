@@ -54,6 +54,9 @@ type Options struct {
 	Streams *atomic.Int64
 	// Ready reports whether load balancers should send requests to this node. If it is nil, the node is always ready.
 	Ready func() bool
+	// Refused, if non-nil, reports whether the region has refused to admit this node. All routes under /v1 then return
+	// 503, because the node can neither find the region's carts nor replicate new ones. It is called for each request.
+	Refused func() bool
 	// Running, if non-nil, ends all event streams when it is done. Other requests are not affected. If it is nil, the
 	// handler does not end streams early on shutdown.
 	Running context.Context

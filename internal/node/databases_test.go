@@ -156,6 +156,7 @@ func TestAdmissionOfACloneAfterAMove(t *testing.T) {
 	early := wantRefused(t, seed, clone.URL)
 	pooler.Lead(t, clone)
 	await(t, "the node is admitted", func() bool { return early.Ready() && early.region.Core().Peers() == 2 })
+	wantNewCart(t, early, http.StatusCreated)
 }
 
 func TestAdmissionDuringAFailover(t *testing.T) {

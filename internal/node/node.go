@@ -53,6 +53,7 @@ type Node struct {
 
 	serving       atomic.Bool  // the fields above are initialized
 	joining       atomic.Bool  // the node is still catching up with its peers
+	refused       atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
 	streams       atomic.Int64 // number of open event streams
 	sharedAddress sharedAddress
 	tracker       status.Tracker
@@ -127,6 +128,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	}
 	n.verifyTokens(&o)
 	if n.region != nil {
+		o.Refused = n.refused.Load
 		n.servePeers(o)
 		o.Forwarder = n.forwards
 	}

@@ -113,11 +113,14 @@ const (
 
 // join waits until mayBeActive returns true, and then marks the node as active. It returns early if ctx is done. If the
 // node becomes active through a timeout, repair later fetches the changes that it is missing.
+//
+// join also maintains n.refused. It returns before a stopping node drains, so a refusal lasts until the listeners close.
 func (n *Node) join(ctx context.Context) {
 	ticker := time.NewTicker(joinTick)
 	defer ticker.Stop()
 	began := time.Now()
 	for {
+		n.refused.Store(n.keyOrRegionRejected() || n.databaseRefusal() != "")
 		if n.awaitsAdmission() {
 			began = time.Now() // the node cannot catch up before it is admitted
 		} else if n.mayBeActive(time.Since(began)) {
@@ -129,10 +132,17 @@ func (n *Node) join(ctx context.Context) {
 			return
 		}
 	}
+	n.refused.Store(false)
 	n.joining.Store(false)
 	n.region.SetState(replication.Active)
 	core := n.region.Core()
 	n.log.Info("active", "linked", core.Peers(), "indexed", n.service.Indexed(), "synced", core.Synced())
+}
+
+// keyOrRegionRejected reports whether the nodes that should serve reject this node's cluster key or its region name.
+func (n *Node) keyOrRegionRejected() bool {
+	region, _ := n.region.RegionConflict()
+	return region != "" || len(n.region.RefusedBy()) > 0
 }
 
 // mayBeActive reports whether other nodes may rely on this one, which has been joining for the duration waited. That is
@@ -142,7 +152,7 @@ func (n *Node) join(ctx context.Context) {
 // reachable remote regions. After joinTimeout it becomes active regardless. During a database outage, it instead needs
 // the unsaved changes of all linked peers, however long that takes.
 func (n *Node) mayBeActive(waited time.Duration) bool {
-	if region, _ := n.region.RegionConflict(); region != "" || len(n.region.RefusedBy()) > 0 {
+	if n.keyOrRegionRejected() {
 		return false
 	}
 	core := n.region.Core()
