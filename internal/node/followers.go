@@ -8,15 +8,13 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	"cartd/gossip/replication"
+	"cartd/internal/node/topics"
 )
 
 // Only a few nodes of a region, the ledger's followers, read and retain every sale. A node announces that it is one only while
 // it is up to date, and stops following only while it is linked to enough others that announce so. A fault therefore adds
 // followers instead of removing them. Older releases always follow, and announce nothing.
-const (
-	followerTopic = "ledger-follower"
-	maxFollowers  = 3
-)
+const maxFollowers = 3
 
 // reviewFollowers decides whether this node follows the ledger, and announces whether it does. self is this node.
 func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
@@ -26,7 +24,7 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 	terms := fmt.Sprintf("%.32s %d %t", id, n.config.DatabaseLag.Milliseconds(), n.config.usesDataDir())
 
 	var others []replication.Member
-	n.region.Core().EachAnnouncement(followerTopic, func(peer replication.Member, linked bool, value string) {
+	n.region.Core().EachAnnouncement(topics.LedgerFollower.Name(), func(peer replication.Member, linked bool, value string) {
 		if linked && peer.State == replication.Active && value == terms {
 			others = append(others, peer)
 		}
@@ -40,14 +38,11 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 	if !ledger.Following() {
 		terms = ""
 	}
-	_ = n.region.Announce(followerTopic, terms) // without the announcement, more nodes follow
+	topics.LedgerFollower.Announce(n.region, terms, n.log)
 }
 
-// The value under checkTopic says whether the node waits for a follower, and names its latest passed health check.
-const (
-	checkTopic  = "ledger-check"
-	checkFormat = "%t %d %d"
-)
+// The value under [topics.LedgerCheck] says whether the node waits for a follower, and names its latest passed health check.
+const checkFormat = "%t %d %d"
 
 // exchangeChecks ends this node's wait once one of its stand-ins has found the ledger complete, or none is linked. Later
 // followers do not count, because they never read the lost sales. Checks are announced only while some node waits.
@@ -55,7 +50,7 @@ func (n *Node) exchangeChecks() {
 	passed, noticed := n.sales.ledger.HealthChecks()
 	waiting := noticed != sqlledger.HealthCheck{}
 	var peerWaits, standInLinked, confirmed bool
-	n.region.Core().EachAnnouncement(checkTopic, func(peer replication.Member, linked bool, value string) {
+	n.region.Core().EachAnnouncement(topics.LedgerCheck.Name(), func(peer replication.Member, linked bool, value string) {
 		var waits bool
 		var check sqlledger.HealthCheck
 		if _, err := fmt.Sscanf(value, checkFormat, &waits, &check.Server, &check.At); err != nil || !linked {
@@ -73,7 +68,7 @@ func (n *Node) exchangeChecks() {
 	if !waiting && !peerWaits {
 		passed = sqlledger.HealthCheck{}
 	}
-	_ = n.region.Announce(checkTopic, fmt.Sprintf(checkFormat, waiting, passed.Server, passed.At)) // within the limits
+	topics.LedgerCheck.Announce(n.region, fmt.Sprintf(checkFormat, waiting, passed.Server, passed.At), n.log)
 }
 
 // mustFollow reports whether self is among the best maxFollowers of itself and the other followers. The best are in different

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
 )
 
@@ -19,7 +20,7 @@ const compareEvery = 100 * time.Millisecond
 
 // agreement is a setting that all nodes must agree on. Its errors omit node addresses, because clients may see them.
 type agreement struct {
-	topic string // the gossip topic under which nodes announce their values
+	topic topics.Topic // under which nodes announce their values
 	// conflict describes how the value of another node conflicts with this node's, or returns "".
 	conflict   func(own, other, otherNode string) string
 	logBlocked func(log *slog.Logger, conflict string)
@@ -33,7 +34,7 @@ type agreement struct {
 // sameLedger blocks checkout while another node has a different ledger, because two ledgers could each sell the same
 // units. The value is the ledger's id.
 var sameLedger = agreement{
-	topic: "ledger",
+	topic: topics.Ledger,
 	conflict: func(own, other, otherNode string) string {
 		if other == own {
 			return ""
@@ -54,7 +55,7 @@ var sameLedger = agreement{
 // Otherwise the total would depend on which node serves a request. The value lists flag names and not URLs, because each
 // region may have its own back end. There is no errUnannounced, because sameLedger already makes checkout wait.
 var sameEndpoints = agreement{
-	topic: "pricing",
+	topic: topics.Pricing,
 	conflict: func(own, other, otherNode string) string {
 		for _, flag := range []string{status.QuoteURL, status.CatalogURL} {
 			if slices.Contains(strings.Fields(other), flag) && !slices.Contains(strings.Fields(own), flag) {
@@ -91,7 +92,7 @@ func (g *gate) announce(value string) {
 	defer g.mu.Unlock()
 	g.value = value
 	if g.region != nil {
-		_ = g.region.Announce(g.rule.topic, value) // fails only if the value is too long
+		g.rule.topic.Announce(g.region, value, g.log)
 	}
 }
 
@@ -114,7 +115,7 @@ func (g *gate) compare() error {
 	if g.value == "" && g.rule.errNoValue != nil {
 		return g.rule.errNoValue
 	}
-	others, complete := g.region.Announcements(g.rule.topic)
+	others, complete := g.region.Announcements(g.rule.topic.Name())
 	var conflict string
 	for _, a := range others {
 		if c := g.rule.conflict(g.value, a.Value, status.ShortName(a.Node)+" in "+a.Region); c != "" {

@@ -12,12 +12,11 @@ import (
 	"cartd/gossip/replication"
 	"cartd/internal/base/retry"
 	"cartd/internal/node/departures"
+	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
 )
 
 const (
-	handoverTopic = "handover"
-	epochTopic    = "epoch"
 	storeIDLength = 16 // short enough for an announcement
 
 	handoversFile    = "cartd-handovers.json"
@@ -74,9 +73,7 @@ func (n *Node) publishHandoverLocked() {
 	own.Version++
 	_ = n.saveHandoversLocked()   // logged
 	value, _ := json.Marshal(own) // cannot fail
-	if err := n.region.Core().Announce(handoverTopic, string(value)); err != nil {
-		n.log.Error("cannot announce this node's handover to its peers", "error", err)
-	}
+	topics.Handover.Announce(n.region, string(value), n.log)
 }
 
 // beginHandover announces that this stopping node may have carts that its peers lack.
@@ -138,13 +135,13 @@ func (n *Node) reviewHandovers(doc *status.Document) []status.Departure {
 func (n *Node) observeHandoversLocked() {
 	core := n.region.Core()
 	epochs := make(map[uint64]int64) // by start id
-	core.EachAnnouncement(epochTopic, func(peer replication.Member, _ bool, value string) {
+	core.EachAnnouncement(topics.Epoch.Name(), func(peer replication.Member, _ bool, value string) {
 		if epoch, err := strconv.ParseInt(value, 10, 64); err == nil {
 			epochs[peer.Start] = epoch
 		}
 	})
 	var sightings []departures.Sighting
-	core.EachAnnouncement(handoverTopic, func(peer replication.Member, linked bool, value string) {
+	core.EachAnnouncement(topics.Handover.Name(), func(peer replication.Member, linked bool, value string) {
 		s := departures.Sighting{Linked: linked}
 		s.Process = departures.Process{Node: status.ShortName(peer.Name), Zone: peer.Zone, Start: peer.Start, Epoch: epochs[peer.Start]}
 		if err := json.Unmarshal([]byte(value), &s.State); err == nil {
@@ -153,9 +150,7 @@ func (n *Node) observeHandoversLocked() {
 	})
 	now := time.Now()
 	changed := n.handovers.Observe(sightings, now)
-	if err := core.Announce(epochTopic, strconv.FormatInt(n.handovers.Epoch(), 10)); err != nil {
-		n.log.Error("cannot announce since when the region has been running", "error", err)
-	}
+	topics.Epoch.Announce(core, strconv.FormatInt(n.handovers.Epoch(), 10), n.log)
 	if core.Status().Placement.Short == 0 && core.Synced() {
 		changed = n.handovers.NoteRepaired(now) || changed
 	}

@@ -6,12 +6,13 @@ import (
 	"log/slog"
 
 	"cartd/internal/node/reload"
+	"cartd/internal/node/topics"
 )
 
 // sameLimits warns while another node's products file has other sales limits. It blocks nothing, because a new file never
 // reaches all nodes at once. The value is [reload.Limits.Summary].
 var sameLimits = agreement{
-	topic: "limits",
+	topic: topics.Limits,
 	conflict: func(own, other, otherNode string) string {
 		if other == own {
 			return ""

@@ -84,7 +84,7 @@ var (
 func (n *Node) attributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) (keep []rules.ID, _ error) {
 	if !n.hasCheckout() {
 		if n.region != nil {
-			if others, _ := n.region.Announcements(sameLedger.topic); len(others) > 0 {
+			if others, _ := n.region.Announcements(sameLedger.topic.Name()); len(others) > 0 {
 				return nil, errLedgerElsewhere
 			}
 		}

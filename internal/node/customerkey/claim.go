@@ -9,9 +9,6 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// topic is the gossip topic under which nodes announce their customer keys.
-const topic = "customer-key"
-
 // stage is how established a key is. A key at a higher stage takes precedence. Nodes announce these numbers, so they
 // must not change.
 type stage int

@@ -15,6 +15,7 @@ import (
 	"cartd/gossip/replication"
 	"cartd/internal/base/retry"
 	"cartd/internal/keyfile"
+	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
 )
 
@@ -24,7 +25,7 @@ var errKeysUnannounced = errors.New("waiting for the other nodes to announce the
 
 // Cluster exchanges announcements with the other nodes of all regions.
 type Cluster interface {
-	Announce(topic, value string) error
+	topics.Cluster
 	Announcements(topic string) (others []replication.Announcement, complete bool)
 }
 
@@ -105,7 +106,7 @@ func (g *Guard) review() error {
 	own, complete := claim{fingerprint: g.fingerprint, stage: g.stage, nodes: 1}, true
 	if g.cluster != nil {
 		var others []replication.Announcement
-		others, complete = g.cluster.Announcements(topic)
+		others, complete = g.cluster.Announcements(topics.CustomerKey.Name())
 		own, g.rivals = tally(own, others)
 	}
 	g.setRejectionLocked(g.checkLocked(own))
@@ -149,7 +150,7 @@ func (g *Guard) setRejectionLocked(reason error) {
 
 func (g *Guard) announceLocked() {
 	if g.cluster != nil {
-		_ = g.cluster.Announce(topic, claim{fingerprint: g.fingerprint, stage: g.stage}.announcement()) // fails only if the value is too long
+		topics.CustomerKey.Announce(g.cluster, claim{fingerprint: g.fingerprint, stage: g.stage}.announcement(), g.log)
 	}
 }
 
