@@ -22,6 +22,10 @@ func (s *Server) officeDeadline(r *http.Request) (context.Context, context.Cance
 // ListCarts returns a page of carts.
 func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
 	search, err := searchOf(r)
+	var unsearched []string
+	if search.Email != "" {
+		unsearched = s.service.RegionsBehind()
+	}
 	var page cart.Page
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)
@@ -35,6 +39,7 @@ func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	reportUnsearched(w, unsearched)
 	b := appendList([]byte(`{"carts":`), page.Carts, s.appendFound)
 	b = appendNonEmpty(append(b, `,"next_cursor":`...), page.Next)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))

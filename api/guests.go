@@ -2,10 +2,38 @@ package api
 
 import (
 	"net/http"
+	"net/url"
+	"strings"
 
 	"cartd/internal/engine/guest"
 	"cartd/internal/engine/privacy"
 )
+
+const (
+	unsearchedHeader = "Cart-Unsearched-Regions"
+	// maxUnsearchedBytes leaves room for the other headers of an erasure; see maxUncertainIDs.
+	maxUnsearchedBytes = 400
+)
+
+// reportUnsearched names the regions whose carts a search may have missed. Callers get them before the search, because a
+// region that catches up meanwhile may do so too late. The names come from other nodes, so they are percent-encoded, which
+// changes no name that --region accepts.
+func reportUnsearched(w http.ResponseWriter, regions []string) {
+	var names []string
+	size := 0
+	for _, region := range regions {
+		name := url.PathEscape(region)
+		size += len(name) + len(", ")
+		if size > maxUnsearchedBytes {
+			names = append(names, "...")
+			break
+		}
+		names = append(names, name)
+	}
+	if len(names) > 0 {
+		w.Header().Set(unsearchedHeader, strings.Join(names, ", "))
+	}
+}
 
 func (s *Server) guests() guest.Service {
 	return guest.Service{Carts: s.service, Checkouts: s.checkouts}
@@ -21,6 +49,7 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
+	unsearched := s.service.RegionsBehind()
 	found, err := s.guests().Find(ctx, email)
 	data := export{carts: found.Carts, checkouts: found.Checkouts, uncertain: found.Uncertain}
 	if err == nil {
@@ -31,6 +60,7 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	noteAffected(w, data.carts, data.checkouts)
+	reportUnsearched(w, unsearched)
 	b := appendString([]byte(`{"email":`), email)
 	b = s.appendExported(b, data)
 	b = appendAnyIDs(b, `,"same_address_checkout_ids":`, guest.IDsOf(found.SameAddress))
@@ -57,6 +87,7 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
+	unsearched := s.service.RegionsBehind()
 	data, err := s.guests().Find(ctx, email)
 	var result privacy.Erasure
 	if err == nil {
@@ -68,5 +99,6 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reportErasure(w, !data.Empty(), result)
+	reportUnsearched(w, unsearched)
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -142,6 +142,7 @@ paths:
         '200':
           description: A page of carts.
           headers:
+            Cart-Unsearched-Regions: {$ref: '#/components/headers/CartUnsearchedRegions'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -1568,6 +1569,7 @@ paths:
         '200':
           description: The guest's data. The lists are empty for an unknown address.
           headers:
+            Cart-Unsearched-Regions: {$ref: '#/components/headers/CartUnsearchedRegions'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -1591,7 +1593,8 @@ paths:
         checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
         the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
 
-        If the response is not 204, retry the request to finish the erasure.
+        If the response is not 204, retry the request to finish the erasure. If it has `Cart-Unsearched-Regions`, repeat
+        the request later.
 
         Requires an API key with the `admin` scope.
       security:
@@ -1609,6 +1612,7 @@ paths:
         '204':
           description: The guest was erased.
           headers:
+            Cart-Unsearched-Regions: {$ref: '#/components/headers/CartUnsearchedRegions'}
             Cart-Uncertain: {$ref: '#/components/headers/CartUncertain'}
             Cart-Options-Kept: {$ref: '#/components/headers/CartOptionsKept'}
             Cart-Erasure: {$ref: '#/components/headers/CartErasure'}
@@ -2193,6 +2197,13 @@ components:
         The IDs of the checkouts and carts that the erasure left unchanged because they may be another person's, separated
         by commas. It is absent if there are none. After 100 IDs it ends with `...`; the export before the erasure lists all.
       schema: {type: string}
+    CartUnsearchedRegions:
+      description: |
+        The regions whose carts a search by email may have missed, because they are unreachable, have no database, or this
+        region has not caught up with them. Repeat the request later, until the header is absent. The names are separated
+        by commas. After 400 bytes the list ends with `...`.
+      schema: {type: string}
+      example: asia, us
     CartContext:
       description: |
         An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
@@ -2593,7 +2604,7 @@ components:
         - `not-durable`: the write was rejected, or it might have been applied without reaching the required durability;
           `detail` says which. Retry with the same `Idempotency-Key`.
         - `context-unavailable`: this node has not yet received the changes that `Cart-Context` identifies.
-        - `cart-unavailable`: the cart cannot be loaded right now.
+        - `cart-unavailable`: the cart cannot be loaded right now, or the node has not been admitted to its region.
         - `overloaded`: the node is at its limit of concurrent requests, and did not process this one.
         - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
         - `customers-unavailable`: the node lacks the keys that it needs to serve customers.

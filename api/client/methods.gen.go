@@ -463,7 +463,8 @@ func (r EraseGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode 
 // checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
 // the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
 //
-// If the response is not 204, retry the request to finish the erasure.
+// If the response is not 204, retry the request to finish the erasure. If it has `Cart-Unsearched-Regions`, repeat
+// the request later.
 //
 // Requires an API key with the `admin` scope.
 //

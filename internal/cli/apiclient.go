@@ -58,14 +58,20 @@ var apiHTTPClient = &http.Client{
 
 // get requests path and decodes the JSON response into the value that into points to.
 func (c *apiClient) get(ctx context.Context, path string, into any) error {
-	body, err := c.call(ctx, http.MethodGet, path, http.StatusOK)
+	_, err := c.getWithHeader(ctx, path, into)
+	return err
+}
+
+// getWithHeader is like get, but also returns the response's headers.
+func (c *apiClient) getWithHeader(ctx context.Context, path string, into any) (http.Header, error) {
+	response, err := c.exchange(ctx, http.MethodGet, path, http.StatusOK)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
+	if err := json.Unmarshal(response.body, into); err != nil {
+		return nil, fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
 	}
-	return nil
+	return response.header, nil
 }
 
 // call sends a request, which must be idempotent, and returns the response body if the status is want. It retries if

@@ -34,7 +34,7 @@ func guestsCommand(environ []string) *cobra.Command {
 		Use:   "erase EMAIL",
 		Short: "Permanently erase a guest in all regions",
 		Long: "Erase a guest's carts, queued cart.abandoned events, and personal data in checkouts. This cannot be undone. If the\n" +
-			"command fails, run it again.\n\n" + matchHelp,
+			"command fails, run it again. If it names regions that were not searched, run it again later.\n\n" + matchHelp,
 	}, g.erase))
 	for _, sub := range cmd.Commands() {
 		sub.Args = usageArgs(cobra.ExactArgs(1))
@@ -50,20 +50,28 @@ type guestCommands struct{ yes bool }
 func guestPath(email string) string { return "/v1/guests?email=" + url.QueryEscape(email) }
 
 func (g *guestCommands) export(cmd *cobra.Command, c *apiClient, args []string) error {
-	export, matches, err := review(cmd, c, args[0])
-	if err == nil && matches != nil {
-		err = g.confirm(cmd, "Export this data?")
-	}
+	found, err := review(cmd, c, args[0])
 	if err != nil {
 		return err
 	}
-	return printJSON(cmd.OutOrStdout(), export, "  ")
+	warnOfUnsearched(cmd.ErrOrStderr(), found.header)
+	if found.matches != nil {
+		if err := g.confirm(cmd, "Export this data?"); err != nil {
+			return err
+		}
+	}
+	return printJSON(cmd.OutOrStdout(), found.export, "  ")
 }
 
 func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query string) error {
-	_, matches, err := review(cmd, c, email)
-	if err != nil || matches == nil {
+	found, err := review(cmd, c, email)
+	if err != nil {
 		return err
+	}
+	matches := found.matches
+	if matches == nil {
+		warnOfUnsearched(cmd.ErrOrStderr(), found.header)
+		return nil
 	}
 	warnOfUndelivered(cmd.ErrOrStderr(), matches.UndeliveredCheckoutIDs)
 	if err := g.confirm(cmd, "Erase this data permanently?"); err != nil {
@@ -76,29 +84,39 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 	}
 	warnOfKeptOptions(cmd.ErrOrStderr(), response.header)
 	warnOfRemaining(cmd.ErrOrStderr(), response.header, matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
+	warnOfUnsearched(cmd.ErrOrStderr(), response.header)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is erased\n", printable(email))
 	return err
 }
 
-// review fetches a guest's export and shows the matches on standard error. It returns nil for them if there are none.
-func review(cmd *cobra.Command, c *apiClient, email string) (export json.RawMessage, matches *api.GuestExport, _ error) {
-	if err := c.get(cmd.Context(), guestPath(email), &export); err != nil {
-		return nil, nil, err
+// guestSearch is the response to a guest's export.
+type guestSearch struct {
+	header  http.Header
+	export  json.RawMessage
+	matches *api.GuestExport // nil if there are none
+}
+
+// review fetches a guest's export and shows the matches on standard error.
+func review(cmd *cobra.Command, c *apiClient, email string) (found guestSearch, err error) {
+	found.header, err = c.getWithHeader(cmd.Context(), guestPath(email), &found.export)
+	if err != nil {
+		return guestSearch{}, err
 	}
-	matches = new(api.GuestExport)
-	if err := json.Unmarshal(export, matches); err != nil {
-		return nil, nil, err
+	matches := new(api.GuestExport)
+	if err := json.Unmarshal(found.export, matches); err != nil {
+		return guestSearch{}, err
 	}
 	if len(matches.Carts)+len(matches.Checkouts)+len(matches.Events) == 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), "no guest has this email address; cartd carts list --email also finds customers")
-		return export, nil, nil
+		return found, nil
 	}
 	if err := printMatches(cmd.ErrOrStderr(), matches); err != nil {
-		return nil, nil, err
+		return guestSearch{}, err
 	}
 	warnOfSameAddress(cmd.ErrOrStderr(), matches.SameAddressCheckoutIDs)
 	warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
-	return export, matches, nil
+	found.matches = matches
+	return found, nil
 }
 
 var errDeclined = errors.New("nothing was done; answer y, or pass --yes")

@@ -83,3 +83,38 @@ func TestErasureNamesWhatStaysUncertain(t *testing.T) {
 		}
 	}
 }
+
+func TestGuestCommandsNameUnsearchedRegions(t *testing.T) {
+	const found = `{"carts":[{}]}`
+	for _, test := range []struct {
+		command, export string
+		behindAt        string // the method whose response has the header
+		warns           bool
+	}{
+		{"erase", `{}`, "GET", true},
+		{"erase", found, "DELETE", true},
+		{"erase", found, "GET", false}, // the erasure searched again
+		{"export", `{}`, "GET", true},
+		{"export", found, "GET", true},
+		{"export", found, "", false},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == test.behindAt {
+				w.Header().Set("Cart-Unsearched-Regions", "asia, us")
+			}
+			if r.Method == http.MethodDelete {
+				w.WriteHeader(http.StatusNoContent)
+				return
+			}
+			fmt.Fprint(w, test.export)
+		}))
+		var stdout, stderr bytes.Buffer
+		args := []string{"guests", test.command, "--yes", "a@shop.example", "--url", server.URL}
+		code := runWithStreams(t.Context(), args, nil, nil, &stdout, &stderr)
+		server.Close()
+		warned := strings.Contains(stderr.String(), "Repeat the command") && strings.Contains(stderr.String(), "asia, us")
+		if code != 0 || warned != test.warns || strings.Contains(stdout.String(), "asia") {
+			t.Errorf("%+v: got exit code %d and\n%s%s", test, code, &stdout, &stderr)
+		}
+	}
+}

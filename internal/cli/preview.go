@@ -71,3 +71,11 @@ func warnOfKeptOptions(w io.Writer, header http.Header) {
 			"canceled, erase it with cartd checkouts erase --erase-options:\n  %s\n", printable(checkouts))
 	}
 }
+
+// warnOfUnsearched names the regions whose carts a search for a guest may have missed, according to the headers of its response.
+func warnOfUnsearched(w io.Writer, header http.Header) {
+	if regions := header.Get("Cart-Unsearched-Regions"); regions != "" {
+		fmt.Fprintf(w, "\nWarning: these regions were not searched, so they may have more of the guest's carts. Repeat the command\n"+
+			"later, once cartd status shows that they are reachable and caught up:\n  %s\n", printable(regions))
+	}
+}

@@ -202,6 +202,27 @@ inBrowser('the preview of an erasure lists an unpaid checkout with the guest’s
   assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${unpaid.id}`)), /Lindenstraße/);
 });
 
+inBrowser('a guest’s search, preview and erasure name the regions that were not searched', desktop, async (page) => {
+  await fillCart({ email: 'yara@example.com', shipping_address: address });
+  await page.route(/\/v1\/(carts|guests)\?email=/, async (route) => { // this node has no other regions
+    const response = await route.fetch();
+    return route.fulfill({ response, headers: { ...response.headers(), 'cart-unsearched-regions': 'asia, <b>us</b>' } });
+  });
+  const notice = /not searched.*: asia, <b>us<\/b>\. Repeat this later/;
+
+  await signIn(page, keys.admin);
+  await search(page, 'only-abroad@example.com');
+  await expectText(page.getByRole('alert'), notice);
+  await search(page, 'yara@example.com');
+  await click(page, 'Erase');
+  await expectText(page.getByRole('note', { name: 'Regions not searched' }), notice);
+  await checkAccessibility(page, 'office-unsearched');
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the guest');
+  await expectText(page.getByRole('status'), notice);
+  await checkAccessibility(page, 'office-unsearched-erased');
+});
+
 inBrowser('abandoned carts are paged, and summed by currency', desktop, async (page) => {
   const line = { sku: 'TEA', unit_price: { amount: 500, currency: 'JPY' } };
   await backEnd('POST', '/v1/carts', { currency: 'USD' });

@@ -916,7 +916,8 @@ export interface paths {
          *     checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
          *     the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
          *
-         *     If the response is not 204, retry the request to finish the erasure.
+         *     If the response is not 204, retry the request to finish the erasure. If it has `Cart-Unsearched-Regions`, repeat
+         *     the request later.
          *
          *     Requires an API key with the `admin` scope.
          */
@@ -2857,7 +2858,7 @@ export interface components {
          * @description - `not-durable`: the write was rejected, or it might have been applied without reaching the required durability;
          *       `detail` says which. Retry with the same `Idempotency-Key`.
          *     - `context-unavailable`: this node has not yet received the changes that `Cart-Context` identifies.
-         *     - `cart-unavailable`: the cart cannot be loaded right now.
+         *     - `cart-unavailable`: the cart cannot be loaded right now, or the node has not been admitted to its region.
          *     - `overloaded`: the node is at its limit of concurrent requests, and did not process this one.
          *     - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
          *     - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
@@ -3059,6 +3060,13 @@ export interface components {
          */
         CartUncertain: string;
         /**
+         * @description The regions whose carts a search by email may have missed, because they are unreachable, have no database, or this
+         *     region has not caught up with them. Repeat the request later, until the header is absent. The names are separated
+         *     by commas. After 400 bytes the list ends with `...`.
+         * @example asia, us
+         */
+        CartUnsearchedRegions: string;
+        /**
          * @description An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
          *     request for this cart.
          *
@@ -3162,6 +3170,7 @@ export interface operations {
             /** @description A page of carts. */
             200: {
                 headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];
@@ -5632,6 +5641,7 @@ export interface operations {
             /** @description The guest's data. The lists are empty for an unknown address. */
             200: {
                 headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];
@@ -5681,6 +5691,7 @@ export interface operations {
             /** @description The guest was erased. */
             204: {
                 headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
                     "Cart-Uncertain": components["headers"]["CartUncertain"];
                     "Cart-Options-Kept": components["headers"]["CartOptionsKept"];
                     "Cart-Erasure": components["headers"]["CartErasure"];

@@ -90,20 +90,31 @@ export function signOut() {
   location.hash = '';
 }
 
+/** Names the regions whose carts a search by email may have missed. */
+export function unsearchedNotice(/** @type {Headers} */ headers) {
+  const regions = headers.get('Cart-Unsearched-Regions');
+  if (!regions) return '';
+  return `These regions were not searched, and may have more carts with this email: ${regions}. Repeat this later, once they are back.`;
+}
+
 /**
  * Reads a list from `cursor` on, until it has enough items or ends. Any page may be empty.
  * @template {'carts' | 'checkouts'} Name
  * @param {Name} name
  * @param {Query} filters
  * @param {{ signal?: AbortSignal, cursor?: string, enough?: number, keep?: (item: Cart | Checkout) => boolean }} options
- * @returns {Promise<{ items: { carts: Cart, checkouts: Checkout }[Name][], cursor: string }>} the cursor is empty at the end
+ * @returns {Promise<{ items: { carts: Cart, checkouts: Checkout }[Name][], cursor: string, unsearched: string }>} the cursor is
+ *   empty at the end; `unsearched` is the first {@link unsearchedNotice} of any page
  */
 export async function list(name, filters, { signal, cursor = '', enough = Infinity, keep = () => true }) {
   const items = [];
+  let unsearched = '';
   do {
-    const page = await request('GET', `/v1/${name}`, { query: { ...filters, cursor }, signal });
+    const response = await exchange('GET', `/v1/${name}`, { query: { ...filters, cursor }, signal });
+    const page = await response.json();
+    unsearched ||= unsearchedNotice(response.headers);
     items.push(...page[name].filter(keep));
     cursor = page.next_cursor ?? '';
   } while (cursor && items.length < enough);
-  return { items, cursor };
+  return { items, cursor, unsearched };
 }

@@ -3,7 +3,7 @@
 import { useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { capital, counted } from '../lib/format.js';
-import { exchange, request } from './api.js';
+import { exchange, unsearchedNotice } from './api.js';
 import { Failure, useAction, useLoad } from './loading.js';
 import { checkoutStatus, Dialog, link, status, text, time } from './parts.js';
 import { refresh } from './route.js';
@@ -52,13 +52,20 @@ const nameOn = (/** @type {Cart | Checkout} */ record) => text(record.shipping_a
 
 /** Shows the records of the person's export, which can differ from the results of the search. */
 function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { person, Form }) {
-  const { value, placeholder } = useLoad((signal) => request('GET', person.path, { query: person.query, signal }));
+  const { value, placeholder } = useLoad(async (signal) => {
+    const response = await exchange('GET', person.path, { query: person.query, signal });
+    return { data: await response.json(), unsearched: unsearchedNotice(response.headers) };
+  });
   if (!value) return placeholder;
+  return html`
+    ${value.unsearched && html`<p class="callout warning" role="note" aria-label="Regions not searched">${value.unsearched}</p>`}
+    <${Matches} person=${person} data=${value.data} Form=${Form} />`;
+}
 
-  /** @type {PersonalData} */
-  const { carts, checkouts, events = [] } = value;
+function Matches(/** @type {{ person: Person, data: PersonalData, Form: typeof EraseForm }} */ { person, data, Form }) {
+  const { carts, checkouts, events = [] } = data;
   if (carts.length + checkouts.length + events.length === 0) {
-    if (countUncertain(value) > 0) return html`<${Uncertain} data=${value} />`;
+    if (countUncertain(data) > 0) return html`<${Uncertain} data=${data} />`;
     return html`<p>Nothing belongs to this ${person.kind}. A cart that was merged at a login is exported and erased with its customer.</p>`;
   }
   const rows = [
@@ -73,9 +80,9 @@ function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { per
     <p><strong>${text(person.name)}</strong> has ${counted(carts.length, 'cart')} and ${counted(checkouts.length, 'checkout')}.</p>
     <${Table} rows=${rows} />
     <p class="hint">Emails are not verified. Check that these all belong to the person who asked.</p>
-    <${SameAddress} ids=${value.same_address_checkout_ids} />
-    <${Uncertain} data=${value} />
-    <${Form} person=${person} data=${value} />`;
+    <${SameAddress} ids=${data.same_address_checkout_ids} />
+    <${Uncertain} data=${data} />
+    <${Form} person=${person} data=${data} />`;
 }
 
 const countUncertain = (/** @type {PersonalData} */ data) => (data.uncertain_checkout_ids?.length ?? 0) + (data.uncertain_cart_ids?.length ?? 0);
@@ -135,7 +142,8 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
     if (options.current?.checked) query.erase_options = 'true';
     const { headers } = await exchange('DELETE', person.path, { query });
     const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';
-    refresh(`The ${person.kind} was erased${kept}. Remember to erase the copies in the shop’s other systems.${keptOptionsNotice(headers)}`);
+    const reminder = `Remember to erase the copies in the shop’s other systems.${keptOptionsNotice(headers)}`;
+    refresh([`The ${person.kind} was erased${kept}.`, unsearchedNotice(headers), reminder].filter(Boolean).join(' '));
   });
   const isPaying = data.checkouts.some(({ payment }) => payment?.state === 'pending');
   return html`

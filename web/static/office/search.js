@@ -49,7 +49,13 @@ async function combine(lookups) {
 
 /** Tries every meaning that the query can have, because references and the ids of customers and orders can be any text. */
 async function find(/** @type {string} */ query, /** @type {AbortSignal} */ signal) {
-  const cartsWith = async (/** @type {Query} */ filter) => (await list('carts', filter, { signal })).items;
+  /** @type {string[]} */
+  const notices = [];
+  const cartsWith = async (/** @type {Query} */ filter) => {
+    const { items, unsearched } = await list('carts', filter, { signal });
+    if (unsearched) notices.push(unsearched);
+    return items;
+  };
   const checkoutsWith = async (/** @type {Query} */ filter) => (await list('checkouts', filter, { signal })).items;
   const cartLookups = [cartsWith({ customer_id: query })];
   const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ order_id: query }), checkoutsWith({ payment_reference: query })];
@@ -63,7 +69,7 @@ async function find(/** @type {string} */ query, /** @type {AbortSignal} */ sign
     checkoutLookups.push(checkoutsWith({ cart_id: query }));
   }
   const [carts, checkouts] = await Promise.all([combine(cartLookups), combine(checkoutLookups)]);
-  const failures = new Set([...carts.failures, ...checkouts.failures]);
+  const failures = new Set([...carts.failures, ...checkouts.failures, ...notices]);
   return { carts: carts.items, checkouts: checkouts.items, failures: [...failures] };
 }
 
