@@ -3,9 +3,14 @@ package harness
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"cartd/internal/ops/status"
 )
+
+// RegionsSettle is how long after a restart the nodes may still ask other regions for every cart that they load, although
+// their status shows them in sync. It is a little longer than settleFor in gossip/replication.
+const RegionsSettle = 11 * time.Second
 
 // RegionOn is the name of a region and the URL of its database.
 type RegionOn struct{ Name, Database string }

@@ -13,7 +13,7 @@ import (
 // Route is a set of TCP and UDP proxies that simulates a network path, which a test can cut or throttle. Nodes
 // advertise the proxies' addresses instead of their own.
 type Route struct {
-	t         *testing.T
+	t         testing.TB
 	bandwidth *rate.Limiter // shared by all connections
 	running   sync.WaitGroup
 
@@ -26,7 +26,7 @@ type Route struct {
 const routeChunk = 2 << 10
 
 // NewRoute returns an open route, which is closed when the test ends.
-func NewRoute(t *testing.T) *Route {
+func NewRoute(t testing.TB) *Route {
 	r := &Route{t: t, bandwidth: rate.NewLimiter(rate.Inf, routeChunk)}
 	r.open, r.cancel = context.WithCancel(t.Context())
 	t.Cleanup(r.running.Wait)
