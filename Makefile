@@ -210,9 +210,10 @@ sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints 
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-chaos-short: ## run every chaos fault for 4 s, and destroy one region
+chaos-short: ## run every chaos fault for 4 s, destroy one region, and run each database outage for 8 s
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
+	@$(MAKE) --no-print-directory chaos-outage DURATION=8s
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook $(if $(ONLY),-run '^TestHandbook$(ONLY)') -v -parallel 6
@@ -285,6 +286,11 @@ chaos: ## inject each fault, or NEMESIS=kill,loss, into a cluster for DURATION (
 chaos-region: ROUNDS = 20
 chaos-region: ## destroy a region while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS)
+
+chaos-outage: DURATION ?= 3m
+chaos-outage: ## add and log in while a database is killed or hangs for DURATION (3m); ONLY=regions,standby-hung selects scenarios; CARTD= tests another binary (Linux, root)
+	@$(RELEASE) ./test/chaos -run '^TestOutage$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 2h -chaos.outage $(DURATION) \
+		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 logins: ROUNDS = 10
 logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)

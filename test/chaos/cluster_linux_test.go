@@ -97,11 +97,17 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 			n.start()
 		}
 	}
+	c.awaitInSync()
+	return c
+}
+
+// awaitInSync waits until the started nodes are ready and in sync.
+func (c *cluster) awaitInSync() {
+	c.t.Helper()
 	for _, n := range c.startedNodes() {
 		n.awaitReady()
 		c.await(n.name+" is linked with its peers", func() bool { return n.status().isInSync(c) })
 	}
-	return c
 }
 
 // startedNodes returns the nodes that have been started at least once.

@@ -1,4 +1,4 @@
-// Package chaos contains fault-injection tests. A cluster is one or two regions, each with three nodes and a PostgreSQL
+// Package chaos contains fault-injection tests. A cluster is up to three regions, each with three nodes and a PostgreSQL
 // server. Each of them has its own network namespace. Simulated shoppers use the cluster while a nemesis injects one
 // fault. The tests check the documented guarantees against the shoppers' responses and the final carts.
 //
@@ -42,12 +42,26 @@
 // Some clusters have no shared database, and each node has a local store instead. The clock faults need a binary with a
 // replacement for time.Now, which is derived from the toolchain's own. The first such build takes minutes.
 //
+// # Database outages
+//
+// TestOutage has its own shoppers, those of [cartd/test/internal/harness.Crowd], and nodes that check credentials. Each
+// shopper visits once. The carts of returning shoppers are stored first, and then all nodes are restarted, so that every
+// visit begins with a cold cart. The first region's database is then killed or suspended. The other copies are either
+// two more regions, or a standby that is promoted at the end of the outage.
+//
+//   - After the first 3 s, 99.9% of adds and logins succeed within one retry, in the affected region and in the others.
+//   - Every response is a 503 or shows the expected cart. A 404 fails the test.
+//   - Every region has each acknowledged add exactly once, and no erased line. That is checked after the outage, and
+//     again after all nodes were killed and restarted.
+//   - The affected region's nodes never have more carts in memory than the visits so far explain.
+//
 // # Running the tests
 //
 //	make chaos                                      all nemeses, for 15 s each
 //	make chaos NEMESIS=kill,isolate DURATION=4s     selected nemeses
 //	make chaos NEMESIS=kill SEED=17                 the same victim and shoppers as an earlier run
 //	make chaos NEMESIS=clock-back CARTD=../old      a build of another source directory
+//	make chaos-outage ONLY=standby DURATION=8s      the database outages whose names contain "standby"
 //
 // The tests need Linux, root, iproute2, iptables and the PostgreSQL binaries. Some nemeses also need strace. Everything
 // that a run creates has the process id in its name and is removed at the end. If a run is killed, the next run cleans

@@ -39,6 +39,8 @@ type nemesis struct {
 	pooled bool
 	// standby gives the database a standby, and the cluster more carts than fit in the nodes' memory.
 	standby bool
+	// roomyStandby is like standby, but leaves the nodes their default memory.
+	roomyStandby bool
 	// zones puts the nodes in three zones with --durability zones=2, and gives the database a synchronous standby.
 	zones bool
 	// localStores gives each node its own SQLite file instead of a shared database.
@@ -49,6 +51,7 @@ type nemesis struct {
 	clocks       bool
 	ahead        time.Duration
 	requiredTool string
+	flags        []string // further flags of all nodes
 }
 
 var nemeses = []nemesis{

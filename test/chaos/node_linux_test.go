@@ -95,7 +95,7 @@ func (n *node) start() {
 	if len(remote) > 0 {
 		args = append(args, "--region", n.region.name, "--wan-listen", on(wanPort), "--join-wan", strings.Join(remote, ","))
 	}
-	n.cmd = n.exec(c.cartd, args...)
+	n.cmd = n.exec(c.cartd, append(args, c.nemesis.flags...)...)
 	n.cmd.Env = append(environment(), "TMPDIR="+c.dir)
 	if c.nemesis.clocks {
 		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())
@@ -198,12 +198,34 @@ type status struct {
 	Linked  int
 	Regions []struct {
 		Reachable bool
-		NeedSync  int `json:"need_sync"`
+		NeedSync  int                     `json:"need_sync"`
+		Pull      *struct{ Current bool } // nil unless the node coordinates
 	}
 	Carts struct {
 		Indexed  bool
 		Resident int
+		Unsaved  int
+		Retained struct{ Carts int }
 	}
+	Store struct{ Reachable, Recovering bool }
+}
+
+// cartsInMemory returns a lower bound for the carts that the node holds. A retained cart may also be resident.
+func (s status) cartsInMemory() int { return max(s.Carts.Resident, s.Carts.Retained.Carts) }
+
+// isPulling reports whether the node has yet to read the change log of a remote region to its end.
+func (s status) isPulling() bool {
+	for _, r := range s.Regions {
+		if r.Pull != nil && !r.Pull.Current {
+			return true
+		}
+	}
+	return false
+}
+
+// isSaved reports whether the node's database has all changes that the node holds.
+func (s status) isSaved() bool {
+	return s.Store.Reachable && !s.Store.Recovering && s.Carts.Unsaved == 0
 }
 
 // isInSync reports whether the node is linked with all peers in its region, has indexed its store, and has completed

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,7 +16,7 @@ import (
 )
 
 // regionNames are the names used in clusters with more than one region.
-var regionNames = []string{"eu", "us"}
+var regionNames = []string{"eu", "us", "asia"}
 
 // region is a group of nodes and their database, each on its own host.
 type region struct {
@@ -60,7 +61,7 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 		Dir: filepath.Join(home, r.host.name), Data: p.emptyDatabase, Log: r.serverLog(),
 		Namespace: r.host.namespace, Address: r.host.address.String(),
 	})
-	if n.standby || n.zones {
+	if n.standby || n.roomyStandby || n.zones {
 		r.addStandby(net)
 	}
 	if n.zones {
@@ -70,6 +71,16 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 		r.setUpPooler()
 	}
 	return r
+}
+
+func (r *region) String() string { return cmp.Or(r.name, "the region") }
+
+// apis returns the base URLs of the nodes' APIs.
+func (r *region) apis() (urls []string) {
+	for _, n := range r.nodes {
+		urls = append(urls, n.url(apiPort, ""))
+	}
+	return urls
 }
 
 func (r *region) databaseURL() string {
