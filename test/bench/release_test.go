@@ -16,20 +16,47 @@ import (
 const turnsPerRound = 10
 
 // measureAgainstRelease compares the CPU time of keyedMix on one node and its database with that of release 0.3.0, whose
-// standalone nodes keep no change log. The builds take turns of one second, so that both meet the same machine. A build's
-// background work counts even if it falls into the other's turn.
+// standalone nodes keep no change log.
 func measureAgainstRelease(b *testing.B, res *results) {
-	current, _ := harness.Build(b)
-	programs := [2]string{released.Third.Program(b), current}
 	ratio := measurement{name: "keyed mix, one node on PostgreSQL vs. release 0.3.0: CPU time", unit: "×", limit: 1.1}
+	compareWithRelease(b, res, ratio, released.Third, startProgram)
+}
+
+// measureAgainstLatest compares the CPU time of keyedMix on a region and its database with that of the latest release.
+func measureAgainstLatest(b *testing.B, res *results) {
+	latest := released.Latest()
+	ratio := measurement{name: "keyed mix, three nodes on PostgreSQL vs. release " + latest.Version + ": CPU time", unit: "×", limit: 1.05}
+	compareWithRelease(b, res, ratio, latest, startRegionOf)
+}
+
+// compareWithRelease measures ratio on the systems that start returns. The builds take turns of one second, so that both
+// meet the same machine. A build's background work counts even if it falls into the other's turn.
+func compareWithRelease(b *testing.B, res *results, ratio measurement, release released.Release, start func(*testing.B, string) system) {
+	current, _ := harness.Build(b)
+	previous := release.Program(b)
 	var ofRelease []float64
 	for range *benchRounds {
-		perRequest := alternate(b, keyedMix, startProgram(b, programs[0]), startProgram(b, programs[1]))
+		perRequest := alternate(b, keyedMix, start(b, previous), start(b, current))
 		ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
 		ofRelease = append(ofRelease, perRequest[0])
 	}
 	ratio.baseline = harness.SpreadOf(ofRelease).Text(" µs")
 	res.measurements = append(res.measurements, ratio)
+}
+
+// startRegionOf starts three nodes of any build on a new database.
+func startRegionOf(b *testing.B, program string) system {
+	server := pgtest.Start(b)
+	s := system{stores: []storeServer{server}}
+	c := harness.NewCluster(b, 0, server.URL)
+	for range 3 {
+		n := c.LaunchProgram(program, "127.0.0.1:0")
+		c.Nodes = append(c.Nodes, n)
+		s.nodes = append(s.nodes, n.Process)
+	}
+	c.AwaitLinked()
+	c.Placed()
+	return s
 }
 
 // startProgram starts a standalone node of any build on a new database.

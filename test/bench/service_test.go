@@ -46,6 +46,7 @@ func BenchmarkService(b *testing.B) {
 	})
 	b.Run("mix", func(b *testing.B) { measureMix(b, &res) })
 	b.Run("release", func(b *testing.B) { measureAgainstRelease(b, &res) })
+	b.Run("latest", func(b *testing.B) { measureAgainstLatest(b, &res) })
 	b.Run("zones", func(b *testing.B) { measureZones(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
