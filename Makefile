@@ -323,6 +323,12 @@ bench-nodes: ROUNDS = 4
 bench-nodes: ## compare requests to any node with requests to the owner, in ROUNDS (4) rounds; ONLY=3,6,12 selects the regions' sizes (Linux, PostgreSQL, HAProxy)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkNodes$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS)
 
+bench-outage: ROUNDS = 1
+bench-outage: DURATION ?= 5s
+bench-outage: ## measure adds in three regions while one has no database, in ROUNDS (1) rounds of DURATION (5s) per measurement; ONLY=killed,hung; CARTD= measures another binary (Linux, PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkOutage$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) \
+		$(if $(CARTD),-bench.cartd $(abspath $(CARTD)))
+
 bench-scale: ROUNDS = 5
 bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 10,000, in ROUNDS (5) rounds: startup, idle cost, healing, audit (Linux, PostgreSQL)
 	@$(RELEASE) -run '^TestScale$$' -v -timeout 3h ./test/bench -bench.rounds $(ROUNDS) -bench.carts $(CARTS)

@@ -50,6 +50,11 @@ func (l *delayErrors) mean() (sum time.Duration) {
 
 // relay connects the clients of listener to an address until the test ends.
 func (d *delayProxy) relay(listener net.Listener, network, address string) {
+	d.relayWith(listener, network, address, func(net.Conn) (time.Duration, bool) { return d.delay, true })
+}
+
+// relayWith is like relay, but delayOf chooses the delay of each connection, or rejects it.
+func (d *delayProxy) relayWith(listener net.Listener, network, address string, delayOf func(net.Conn) (time.Duration, bool)) {
 	var running sync.WaitGroup
 	var mu sync.Mutex
 	var open []net.Conn
@@ -59,6 +64,11 @@ func (d *delayProxy) relay(listener net.Listener, network, address string) {
 			if err != nil {
 				return // the listener is closed
 			}
+			delay, accepted := delayOf(in)
+			if !accepted {
+				_ = in.Close()
+				continue
+			}
 			out, err := net.Dial(network, address)
 			if err != nil {
 				_ = in.Close() // the dialer sees the node as down
@@ -67,8 +77,8 @@ func (d *delayProxy) relay(listener net.Listener, network, address string) {
 			mu.Lock()
 			open = append(open, in, out)
 			mu.Unlock()
-			running.Go(func() { d.pipe(out, in) })
-			running.Go(func() { d.pipe(in, out) })
+			running.Go(func() { d.pipe(out, in, delay) })
+			running.Go(func() { d.pipe(in, out, delay) })
 		}
 	})
 	d.tb.Cleanup(func() {
@@ -88,8 +98,8 @@ type chunk struct {
 	due time.Time
 }
 
-// pipe copies from one connection to the other. It delays every byte by d.delay, however much data is in flight.
-func (d *delayProxy) pipe(to, from net.Conn) {
+// pipe copies from one connection to the other. It delays every byte by the same time, however much data is in flight.
+func (d *delayProxy) pipe(to, from net.Conn, delay time.Duration) {
 	queue := make(chan chunk, 1<<16)
 	go func() {
 		defer close(queue)
@@ -97,7 +107,7 @@ func (d *delayProxy) pipe(to, from net.Conn) {
 		for {
 			n, err := from.Read(b)
 			if n > 0 {
-				queue <- chunk{slices.Clone(b[:n]), time.Now().Add(d.delay)}
+				queue <- chunk{slices.Clone(b[:n]), time.Now().Add(delay)}
 			}
 			if err != nil {
 				return

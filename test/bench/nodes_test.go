@@ -43,13 +43,7 @@ func measureRegion(b *testing.B, size int, res *results) {
 	previous.run("roaming")
 
 	record := func(name, unit string, limit, value float64) {
-		name = fmt.Sprintf("%d nodes: %s", size, name)
-		i := slices.IndexFunc(res.measurements, func(m measurement) bool { return m.name == name })
-		if i < 0 {
-			i = len(res.measurements)
-			res.measurements = append(res.measurements, measurement{name: name, unit: unit, limit: limit})
-		}
-		res.measurements[i].values = append(res.measurements[i].values, value)
+		res.record(measurement{name: fmt.Sprintf("%d nodes: %s", size, name), unit: unit, limit: limit}, value)
 	}
 	for round := range *benchRounds {
 		var anyNode, owner, ownerBefore, anyNodeBefore regionCost

@@ -5,6 +5,7 @@ package bench
 import (
 	"fmt"
 	"runtime"
+	"slices"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
@@ -53,6 +54,16 @@ func (a measurement) cells() []string {
 		verdict = "no"
 	}
 	return []string{a.name, target, s.Text(a.unit), verdict, a.baseline}
+}
+
+// record adds a value to the row with the name of m, and creates that row first if necessary.
+func (res *results) record(m measurement, value float64) {
+	i := slices.IndexFunc(res.measurements, func(row measurement) bool { return row.name == m.name })
+	if i < 0 {
+		i = len(res.measurements)
+		res.measurements = append(res.measurements, m)
+	}
+	res.measurements[i].values = append(res.measurements[i].values, value)
 }
 
 func (res *results) print() {
