@@ -190,7 +190,8 @@ func (c *durabilityConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.text, "durability", "default",
 		"durability of requests without a Cart-Durability header: default, database, zones=2, regions=2 or regions=all")
 	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
-		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
+		"how far a standby may lag: saved writes are kept this long for a failover, and a region without a primary reads "+
+			"from a standby within this lag; 0 disables both")
 }
 
 func (c *durabilityConfig) check(cluster node.Cluster, databaseURL string) (err error) {
