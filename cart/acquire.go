@@ -85,6 +85,8 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 // scopeFor returns where to look for a cart on behalf of a caller.
 func scopeFor(a Access, c *rules.Context) source.Scope {
 	switch {
+	case !c.Empty() && a.Customer != "":
+		return source.ByCustomerContext
 	case !c.Empty():
 		return source.ByContext
 	case a.Token != nil || a.Ticket != nil:

@@ -148,12 +148,13 @@ type Scope uint8
 
 // The scopes. From ForCustomer on, they are for requests, and the other regions are asked if the store fails.
 const (
-	StoreOnly     Scope = iota
-	StoreAndPeers       // the peers are asked if the store lacks the cart, fails, is slow or may be out of date
-	ForCustomer         // the id is derived from a customer's, so the cart often does not exist
-	ByID                // other regions are also asked for a missing cart, if this region is behind one of them
-	ByToken             // they are asked for any missing cart, because the client's credentials suggest that it exists
-	ByContext           // like ByToken, for a client that has seen the cart
+	StoreOnly         Scope = iota
+	StoreAndPeers           // the peers are asked if the store lacks the cart, fails, is slow or may be out of date
+	ForCustomer             // the id is derived from a customer's, so the cart often does not exist
+	ByID                    // other regions are also asked for a missing cart, if this region is behind one of them
+	ByToken                 // they are asked for any missing cart, because the client's credentials suggest that it exists
+	ByContext               // like ByToken, for a client that has seen the cart
+	ByCustomerContext       // like ByContext, for a customer
 
 	Scopes // the number of scopes
 )
