@@ -38,7 +38,7 @@ var indexBugsBetweenRegions = []bug{
 var localStoreBugs = []bug{
 	{
 		"ask only the owners for a missing cart", "gossip",
-		"maySkip && !p.mayHold(f.slot, now)", "(maySkip || scope.onlyHolders) && !p.owns.has(f.slot)",
+		"maySkip && !p.mayHold(f.slot, now)", "(maySkip || reach == lookup.Holders) && !p.owns.has(f.slot)",
 		[]string{"not-found"},
 		"replace all",
 	},

@@ -78,6 +78,11 @@ var simulations = []simulation{
 	{"TestSimulation", "LOG=none REGIONS=1", indexBugs},
 	{"TestSimulation", "LOG=none REGIONS=2", indexBugsBetweenRegions},
 	{"TestSimulation", "LOG=all FILES=1", slices.Concat(localStoreBugs, drainBugs)},
+	{"TestSimulation", "LOG=all REGIONS=3", threeRegionBugs},
+	{"TestPartialPartition", "LOG=all", partialPartitionBugs},
+	{"TestOutageOfOneRegion", "LOG=all", outageBugs},
+	{"TestOutageWithLaggingStandby", "LOG=all", standbyBugs},
+	{"TestFailoverAfterSourceIsDestroyed", "LOG=all", destroyedSourceBugs},
 }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -43,7 +44,8 @@ type trackedCart struct {
 	erasing bool    // an erasure was requested
 	erased  bool    // an erasure was acknowledged
 
-	confirmed []confirmation
+	confirmed      []confirmation
+	reachableSince map[route]time.Duration
 }
 
 // authored applies the request q to the cart's model, and checks that the delta d, which n created for q, has the
@@ -53,6 +55,7 @@ func (c *checker) authored(n *node, id rules.ID, q *request, d *crdt.Delta) {
 	if q.subject == nil {
 		q.subject = &trackedCart{
 			id: id, label: fmt.Sprintf("c%d", len(c.subjects)), bytes: map[string]uint64{}, checked: map[*crdt.State]bool{},
+			reachableSince: map[route]time.Duration{},
 		}
 		q.subject.model.replicas = map[crdt.ReplicaID][]int{}
 		c.subjects = append(c.subjects, q.subject)
@@ -412,10 +415,14 @@ func (c *checker) checkAll() {
 // differences describes an owner that is missing events that another process has, or returns "" if the owners have
 // converged. If stored is true, events in the databases count too. Events whose base was never acknowledged and died
 // with its author are ignored.
-func (c *checker) differences(stored bool) string {
+func (c *checker) differences(stored bool) string { return c.differencesExcept(nil, stored) }
+
+// differencesExcept is like differences, but ignores the excused carts.
+func (c *checker) differencesExcept(excused []*trackedCart, stored bool) string {
 	w := c.world
 	live := w.live()
-	for _, s := range c.subjects {
+	subjects := slices.DeleteFunc(slices.Clone(c.subjects), func(s *trackedCart) bool { return slices.Contains(excused, s) })
+	for _, s := range subjects {
 		var all knowledge
 		stores := make([]knowledge, len(w.regions))
 		for i, r := range w.regions {
@@ -449,16 +456,16 @@ func (c *checker) differences(stored bool) string {
 		}
 	}
 	if w.logMode() {
-		return c.ownersDiffer()
+		return c.ownersDiffer(subjects)
 	}
-	return c.digestsDiffer()
+	return c.digestsDiffer(excused)
 }
 
 // ownersDiffer describes two owners of a cart that have different states of it, or returns "" if there are none. An
 // owner that does not have the cart in memory has the state that it would load.
-func (c *checker) ownersDiffer() string {
+func (c *checker) ownersDiffer(subjects []*trackedCart) string {
 	live := c.world.live()
-	for _, s := range c.subjects {
+	for _, s := range subjects {
 		var first *node
 		var want crdt.State
 		for _, n := range live {
@@ -497,15 +504,20 @@ func (c *checker) storesDiffer() string {
 
 const digestsOf = "the digests of"
 
-// digestsDiffer describes two owners of a slot whose digests differ, or returns "" if there are none.
-func (c *checker) digestsDiffer() string {
+// digestsDiffer describes two owners of a slot whose digests differ, or returns "" if there are none. It ignores the slots of
+// the excused carts.
+func (c *checker) digestsDiffer(excused []*trackedCart) string {
 	live := c.world.live()
+	var ignored [replication.Slots]bool
+	for _, s := range excused {
+		ignored[slots.Of(s.id)] = true
+	}
 	var first [replication.Slots]*node
 	var digest [replication.Slots]uint64
 	for _, n := range live {
 		for slot, d := range n.service.Digests() {
 			switch {
-			case !has(&n.own, slot):
+			case !has(&n.own, slot), ignored[slot]:
 			case first[slot] == nil:
 				first[slot], digest[slot] = n, d
 			case d != digest[slot]:

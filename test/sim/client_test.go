@@ -30,6 +30,7 @@ type session struct {
 	subject         *trackedCart
 	home            *machine
 	echoes          bool    // the session sends Cart-Context
+	byToken         bool    // it reads and writes with the cart's token instead of as a trusted caller
 	hops            float64 // fraction of requests sent to a random node instead of home
 	context         string
 	seen            crdt.VV
@@ -44,6 +45,7 @@ type request struct {
 	kind      requestKind
 	steps     []command
 	key       string
+	byToken   bool
 	context   *rules.Context
 	contextVV crdt.VV
 	ifMatch   []uint64
@@ -178,12 +180,15 @@ func (n *node) cannotPersist() bool {
 func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	w.count["operations"]++
 	access := cart.Access{Trusted: true}
+	if q.byToken {
+		access = cart.Access{Token: &q.subject.token}
+	}
 	steps := make([]rules.Step, len(q.steps))
 	for i, c := range q.steps {
 		steps[i].Command = c.cart()
 	}
 	var result cart.Result
-	losses := w.losses()
+	losses, began := w.losses(), w.now
 	switch q.kind {
 	case toCreate:
 		w.freshID()
@@ -209,6 +214,9 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		w.trace("%s %s refused: %v", n.name(), q.session, a.err)
 		if s != nil && !s.erasing && q.context != nil && errors.Is(a.err, rules.ErrNotFound) {
 			w.fail("session", "%s returned not found to %s, which had seen the cart", n.name(), q.session)
+		}
+		if isDenial(a.err) {
+			w.check.checkDenial(n, q, began)
 		}
 		return
 	}
@@ -381,6 +389,7 @@ func (s *session) try(q *request) {
 // address adds the session's name, cart and context to a request.
 func (s *session) address(q *request) {
 	q.session, q.subject = s.name, s.subject
+	q.byToken = s.byToken && q.kind != toErase
 	if !s.echoes || s.context == "" {
 		return
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,6 +18,7 @@ var requiredCounts = []string{
 	"halves", "one way", "ring", "isolated", "flickers", "resets", "stalls",
 	"outages", "restarts of all", "newcomers in an outage", "hangs", "unsure", "loads", "stale", "gaps", "commits", "gone back",
 	"regions cut off", "regions cut one way", "stranded", "regions lost", "databases wiped", "elections", "remote links",
+	"partial partitions", "carts found across a cut", "denials", "standby reads", "lagging standby reads",
 	"crossings", "relayed", "crossings dropped", "repairs between regions", "held remotely",
 	"writes confirmed by regions", "failovers", "carts lost in failovers", "carts only retained", "rolling restarts",
 	"zones cut off", "writes in two zones", "drains with local stores", "replacements of all",
@@ -25,6 +27,9 @@ var requiredCounts = []string{
 	"links", "frames", "lost", "duplicated", "reordered",
 }
 
+// exceptionCounts lists the cases that the checkers excuse. They are too rare to require, so exceptions_test.go scripts them.
+var exceptionCounts = []string{"stale carts excused", "recoveries left to leaders"}
+
 func (c counts) add(o counts) {
 	for kind, n := range o {
 		c[kind] += n
@@ -32,9 +37,9 @@ func (c counts) add(o counts) {
 }
 
 func (c counts) String() string {
-	parts := make([]string, len(requiredCounts))
-	for i, kind := range requiredCounts {
-		parts[i] = fmt.Sprintf("%d %s", c[kind], kind)
+	var parts []string
+	for _, kind := range slices.Concat(requiredCounts, exceptionCounts) {
+		parts = append(parts, fmt.Sprintf("%d %s", c[kind], kind))
 	}
 	return strings.Join(parts, ", ")
 }

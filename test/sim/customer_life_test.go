@@ -80,7 +80,10 @@ func (w *world) shopUnderFaults(backedUp *region) (last *backup) {
 		w.startFault(func(*world) { c.shop() })
 	}
 	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
-	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
+	troubles := []func(*world){
+		(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).cutPair,
+		(*world).flicker, (*world).reset, (*world).outage, (*world).hang, (*world).slow,
+	}
 	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
 		w.startFault(troubles[w.rand.IntN(len(troubles))])
 		if last == nil || w.rand.IntN(3) == 0 {

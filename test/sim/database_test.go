@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type database struct {
 	changed     time.Duration // when it last failed or recovered
 	lostAckRate float64       // fraction of commits that succeed but return an error
 	staleRate   float64       // fraction of loads that return an earlier version
+	staleBy     time.Duration // if not 0, how old that version is; otherwise random
 
 	standby     standby
 	written     time.Duration // time of the last commit
@@ -202,7 +204,7 @@ func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	}
 	read := s.last(id)
 	if w.rand.Float64() < s.staleRate {
-		before := w.now - time.Duration(w.rand.Int64N(int64(maxStale)))
+		before := w.now - cmp.Or(s.staleBy, time.Duration(w.rand.Int64N(int64(maxStale))))
 		for i := len(s.rows[id]) - 1; i >= 0; i-- {
 			read = s.rows[id][i]
 			if read.at <= before {

@@ -17,14 +17,15 @@
 //     permanently. A cart has three owners, so this moves slots. Some of these runs replace all nodes at once. The local
 //     store of a node that has stopped cleanly may be deleted.
 //   - In a sixth of the runs, the nodes are in three zones, most writes ask for zones=2, and zones are cut off.
-//   - With several regions, regions are also cut off from each other in one or both directions. A region may lose its
-//     database and its internal network at once, so that other regions must hold the writes that its bridges accept.
+//   - With several regions, regions are also cut off from each other in one or both directions. In a partial partition,
+//     two regions still reach a third, and shoppers take new carts across the cut. A region may lose its database and
+//     its internal network at once, so that other regions must hold the writes that its bridges accept.
 //     All nodes of a region may die at once, and its database may be wiped, provided that no event that clients have
 //     seen depends on them.
 //   - In a third of the runs with several regions, most writes ask for regions=2 or regions=all.
 //   - In a fifth of the runs with a shared database, it has a standby that lags by up to --database-lag, and that the
-//     primary may not list. The standby is promoted under load and again after the last write, sometimes after a
-//     rolling restart.
+//     primary may not list. Nodes read from it during outages. It is promoted under load and again after the last
+//     write, sometimes after a rolling restart.
 //   - In most runs, the shared databases have a change log. Other applications keep transactions open, servers restart,
 //     and logs are trimmed before their readers have caught up. In the other runs, no store has a log, or one region's
 //     does not, or a rolling deploy adds or removes it. The audit runs in only a sixth of the runs, because it would hide
@@ -76,6 +77,9 @@
 //   - stale: a cart's event stream delivers, without polling, every event that any client has seen. It ends soon after
 //     its node has lost the cart's slot.
 //   - not-found: a fetch that asks only some peers finds a cart if any linked peer has it.
+//   - denied: no node returns not found for an acknowledged cart without reading its store, or if its database has the
+//     cart. For a request with a token, the same holds if another region has it and can respond in time.
+//   - unavailable: in a scripted run, every request succeeds within one retry, and shows all earlier adds.
 //   - forward: no request is forwarded twice.
 //   - placement: a healed region agrees on the owners of each slot, which are in distinct zones if possible.
 //   - convergence: a cart's owners in all regions converge in time, and every database saves the same state.
@@ -84,7 +88,7 @@
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
 //   - zones: a write acknowledged with zones=2, and its causal predecessors, are held outside its author's zone.
 //   - recovery: a wiped region that can reach the others recovers their stored carts before any of its nodes is active.
-//     With a full index, a node waits only for the slots of which it is the first owner.
+//     With a full index, a node waits only for the slots of which it is the first owner, and a read there must find the rest.
 //   - unsaved: a process that becomes active during a database outage holds the unsaved changes of its active peers.
 //   - stranded: a local store gets no change without its base, which a handover would leave behind.
 //   - left-over: a non-owner eventually releases all its data of a cart.
@@ -97,11 +101,18 @@
 // Faults stay within the guarantees. No more processes crash than are tolerated, until their changes are held elsewhere
 // again or their replacements are active and report having caught up. A region is lost only if enough nodes elsewhere,
 // or a surviving database, hold every event that clients have seen. A failover loses no commit from before the last
-// crash in its region, from before another region's database was wiped, or from before a node logged that it dropped its
-// retained writes. A crash may cost a confirmed write one of its regions, since a receipt comes from a single process.
+// crash in its region, or from before a node logged that it dropped its retained writes. A crash may cost a confirmed
+// write one of its regions, since a receipt comes from a single process.
 //
 // Stale reads are the exception: they break the contract of a store. They must never cost a write, but a cart that was
-// read that way may stay behind until its node next compares its carts with the database.
+// read that way may stay behind until its node next compares its carts with the database. All other carts must converge in
+// the usual time. This exception and the one for a full index each have a counter, and a case in exceptions_test.go.
+//
+// # Scripted outages
+//
+// The tests in copies_test.go inject one fault into a healthy system: a partial partition, the loss of one region's
+// database, the loss of a primary whose standby lags, or a failover after the source of a pulled cart was destroyed. New and
+// returning guests and customers then add and log in. Their carts are in no node's memory, and some have been erased.
 //
 // # Customers
 //

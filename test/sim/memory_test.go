@@ -90,6 +90,11 @@ func (n *node) ticks() *atomic.Int64 {
 	return (*atomic.Int64)(field(n.table(), "ticks").Addr().UnsafePointer())
 }
 
+// budget returns the Service's memory budget.
+func (n *node) budget() *int64 {
+	return (*int64)(field(field(n.table(), "memory"), "budget").Addr().UnsafePointer())
+}
+
 // state returns the cart's latest state, decoding it if the cart is idle. It returns nil if the cart is not resident.
 func (m *memory) state() *crdt.State {
 	if m.idle == nil {

@@ -321,8 +321,13 @@ func (e *end) comeBack(at time.Duration) {
 // of different regions. Every process must also have routes to all other regions.
 func (w *world) linked() bool {
 	live := w.live()
-	for _, a := range live {
-		for _, b := range live {
+	return w.linkedAmong(live) && !slices.ContainsFunc(live, func(n *node) bool { return !n.reachesAll() })
+}
+
+// linkedAmong reports whether all expected links among the given processes are up at both ends.
+func (w *world) linkedAmong(nodes []*node) bool {
+	for _, a := range nodes {
+		for _, b := range nodes {
 			same := a.region() == b.region()
 			if a == b || !same && !(a.bridge && b.bridge) {
 				continue
@@ -330,9 +335,6 @@ func (w *world) linked() bool {
 			if e := a.ends[b.member.Start]; e == nil || !e.up {
 				return false
 			}
-		}
-		if !a.reachesAll() {
-			return false
 		}
 	}
 	return true

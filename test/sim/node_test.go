@@ -83,6 +83,14 @@ func (c *carts) Keep(own, held slotSet) {
 	c.Service.Keep(own, held)
 }
 
+// Durable provides a cart for the repair of another region, once no script delays that.
+func (c *carts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {
+	for n := c.node; n.world.repairDelayed && !n.dead; {
+		n.world.sleep(joinTick, n.gone)
+	}
+	return c.Service.Durable(ctx, id)
+}
+
 // replicator wraps the Core for the Service, so that the simulation can observe and steer its calls.
 type replicator struct {
 	*replication.Core

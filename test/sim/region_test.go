@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart"
 	"cartd/gossip/replication"
 )
 
@@ -239,23 +240,9 @@ func (w *world) loseRegion() {
 	for _, n := range dead {
 		n.crash()
 	}
-	if wiped { // nodes do not retain what they pull, because they expect to pull it again after a failover
-		w.eachOtherRegion(r, func(other *region) { other.database.catchUp() })
-	}
 	w.sleep(lateCommitWindow, nil)
 	if wiped {
-		w.count["databases wiped"]++
-		w.trace("%s is wiped", r.database.name)
-		r.database.wipe()
-		w.check.excuseLosses()
-		r.toRecover, r.wipedAt = nil, w.now
-		w.eachOtherRegion(r, func(other *region) {
-			for _, s := range w.check.subjects {
-				if stored, err := other.database.holds(s); err == nil {
-					r.toRecover = append(r.toRecover, lostCommit{database: other.database, subject: s, extent: stored})
-				}
-			}
-		})
+		w.wipe(r)
 	}
 	w.sleepBetween(0, 8*time.Second)
 	for _, n := range dead {
@@ -264,6 +251,22 @@ func (w *world) loseRegion() {
 			w.sleep(time.Duration(w.rand.IntN(int(300*time.Millisecond))), nil)
 		}
 	}
+}
+
+// wipe empties the database of a region that has no running process, and records what the region must recover.
+func (w *world) wipe(r *region) {
+	w.count["databases wiped"]++
+	w.trace("%s is wiped", r.database.name)
+	r.database.wipe()
+	w.check.excuseLosses()
+	r.toRecover, r.wipedAt = nil, w.now
+	w.eachOtherRegion(r, func(other *region) {
+		for _, s := range w.check.subjects {
+			if stored, err := other.database.holds(s); err == nil {
+				r.toRecover = append(r.toRecover, lostCommit{database: other.database, subject: s, extent: stored})
+			}
+		}
+	})
 }
 
 // loseRegionTimeout is how long loseRegion waits for the region's data to be safe elsewhere.
@@ -319,21 +322,44 @@ func (c *checker) recovered(n *node) {
 	if r.toRecover == nil || !n.complete || !n.reachesAll() {
 		return
 	}
-	if w.impairedAt < r.wipedAt {
-		w.count["recoveries"]++
-		for _, d := range r.toRecover {
-			has, _ := r.database.holds(d.subject)
-			for _, p := range r.live() {
-				e, _ := p.holds(d.subject)
-				has.join(e)
-			}
-			if !has.covers(d.extent) && !n.leavesToLeader(d.subject) {
-				w.fail("recovery", "%s is active, but its wiped region is missing events of %s that were stored in %s",
-					n.name(), d.subject.label, d.database.name)
-			}
+	toRecover := r.toRecover
+	r.toRecover = nil
+	if w.impairedAt >= r.wipedAt {
+		return
+	}
+	w.count["recoveries"]++
+	for _, d := range toRecover {
+		has, _ := r.database.holds(d.subject)
+		for _, p := range r.live() {
+			e, _ := p.holds(d.subject)
+			has.join(e)
+		}
+		switch {
+		case has.covers(d.extent):
+		case n.leavesToLeader(d.subject):
+			w.count["recoveries left to leaders"]++
+			w.start(n, n.name()+" recovery check", func() { c.wantFound(n, d.subject) })
+		default:
+			w.fail("recovery", "%s is active, but its wiped region is missing events of %s that were stored in %s",
+				n.name(), d.subject.label, d.database.name)
 		}
 	}
-	r.toRecover = nil
+}
+
+// wantFound checks that a read at n finds a cart that its region has not recovered yet, unless a fault interferes.
+func (c *checker) wantFound(n *node, s *trackedCart) {
+	w := c.world
+	began, losses := w.now, w.losses()
+	var err error
+	w.until(readableWithin, func() bool {
+		_, err = n.service.Read(n.running, s.id, cart.Access{Trusted: true}, nil)
+		return n.dead || err == nil || isDenial(err)
+	})
+	interfered := n.dead || w.impaired() || w.impairedAt >= began || w.losses() != losses
+	mayBeMissing := s.erasing || len(s.shown) == 0
+	if err != nil && !interfered && !mayBeMissing {
+		w.fail("recovery", "%s is active, but cannot find %s, which its wiped region has yet to recover: %v", n.name(), s.label, err)
+	}
 }
 
 // leavesToLeader reports whether n may become active before a cart is recovered. With a full index, only a slot's first

@@ -22,13 +22,17 @@ func (c *checker) noteStaleLoad(n *node, id rules.ID, latest row) {
 	}
 }
 
-// staleLoadRemains reports whether a resident cart still lacks events that a stale load has left out.
-func (c *checker) staleLoadRemains() bool {
-	return slices.ContainsFunc(c.staleLoads, func(l staleLoad) bool {
+// staleCarts returns the carts that some node has in memory without the events that a stale load has left out.
+func (c *checker) staleCarts() (stale []*trackedCart) {
+	for _, l := range c.staleLoads {
 		if l.node.dead {
-			return false
+			continue
 		}
-		memory := l.node.memory(l.id)
-		return memory.resident && !memory.state().VV.Descends(l.stored)
-	})
+		memory, s := l.node.memory(l.id), c.byID[l.id]
+		remains := memory.resident && !memory.state().VV.Descends(l.stored)
+		if remains && !slices.Contains(stale, s) {
+			stale = append(stale, s)
+		}
+	}
+	return stale
 }

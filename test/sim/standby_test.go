@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // oftenFailover is the value of FAULT that gives every run with a shared database a standby, and promotes it often.
@@ -35,6 +37,14 @@ func (w *world) drawStandbys() {
 // copied returns the time up to which the standby has all commits.
 func (d *database) copied() time.Duration { return max(d.standby.floor, d.world.now-d.standby.delay) }
 
+// received returns the time up to which the standby has all commits. It gets none while the primary is down or hangs.
+func (d *database) received() time.Duration {
+	if d.down || d.hung {
+		return max(d.standby.floor, d.changed-d.standby.delay)
+	}
+	return d.copied()
+}
+
 // catchUp exempts all commits so far from later failovers. It is called when retained writes are lost in a way that the
 // guarantee excludes. The margin covers commits that are still in flight.
 func (d *database) catchUp() { d.standby.floor = d.world.now + 2*lateCommitWindow }
@@ -55,6 +65,28 @@ func (p primary) Replication(context.Context) (store.Replication, error) {
 		status.Copied = 1 + int64(p.copied())
 	}
 	return status, nil
+}
+
+// LoadFromStandby returns the cart as the standby has it. A process that has never reached the primary does not know the lag.
+func (p primary) LoadFromStandby(_ context.Context, id rules.ID) (*crdt.State, error) {
+	w := p.world
+	if p.connected == 0 {
+		return nil, errDown
+	}
+	var read row
+	for _, r := range p.rows[id] {
+		if r.at <= p.received() {
+			read = r
+		}
+	}
+	w.count["standby reads"]++
+	if read.at != p.last(id).at {
+		w.count["lagging standby reads"]++
+	}
+	w.sleep(w.vary(time.Millisecond), p.node.gone)
+	state, err := read.load()
+	w.trace("%s loads %s from the standby: %v %v", p.node.name(), w.label(id), w.vector(state), err)
+	return state, err
 }
 
 // dropWatcher is a node's log handler. A node that cannot hand over its retained writes, in a partition for example, may
@@ -81,19 +113,24 @@ func (w *world) failOver(r *region) {
 	if d.down || d.hung || !w.check.cameBack() {
 		return
 	}
-	copied := d.copied()
-	w.trace("%s is down, and its standby has the commits up to %v", d.name, copied)
+	w.trace("%s is down, and its standby has the commits up to %v", d.name, d.copied())
 	d.down, d.changed = true, w.now
 	w.sleepBetween(0, 3*time.Second)
-	copied = max(copied, d.standby.floor)
+	w.promote(r)
+}
+
+// promote ends an outage of r's database, which loses the commits that the standby has not received.
+func (w *world) promote(r *region) {
+	d := r.database
+	copied := d.received()
+	firstLost := func(rows []row) int { return slices.IndexFunc(rows, func(r row) bool { return r.at > copied }) }
 	for _, s := range w.check.subjects {
 		rows := d.rows[s.id]
-		kept := slices.IndexFunc(rows, func(r row) bool { return r.at > copied })
+		kept := firstLost(rows)
 		if kept < 0 {
 			continue
 		}
 		was, _ := d.holds(s) // the checker has seen each row
-		d.rows[s.id] = rows[:kept:kept]
 		w.check.lostCommits = append(w.check.lostCommits, lostCommit{database: d, subject: s, extent: was, retained: true})
 		w.count["carts lost in failovers"]++
 		if !w.check.inMemory(r, s, was) {
@@ -101,10 +138,15 @@ func (w *world) failOver(r *region) {
 		}
 		w.trace("%s loses %d commits of %s", d.name, len(rows)-kept, s.label)
 	}
+	for id, rows := range d.rows {
+		if kept := firstLost(rows); kept >= 0 {
+			d.rows[id] = rows[:kept:kept]
+		}
+	}
 	w.count["failovers"]++
 	d.rewind(copied)
 	d.restart()
-	d.down, d.changed, w.impairedAt = false, w.now, w.now
+	d.down, d.hung, d.changed, w.impairedAt = false, false, w.now, w.now
 	w.trace("the standby of %s is promoted", d.name)
 }
 

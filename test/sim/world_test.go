@@ -35,8 +35,10 @@ type world struct {
 	carts     []*trackedCart
 	followers []*follower
 	customers []*customer // if not nil, customers shop instead of sessions
-	ages      bool        // the customers shop for long enough that their carts drop their history
-	untracked bool        // there are too many carts for the checkers
+	visitors  []*visitor
+	script    func() // if not nil, it replaces the random faults
+	ages      bool   // the customers shop for long enough that their carts drop their history
+	untracked bool   // there are too many carts for the checkers
 	check     checker
 
 	shopping         bool
@@ -54,6 +56,7 @@ type world struct {
 	exposed          []*node       // crashed processes whose loss still reduces fault tolerance
 	deploysLog       bool          // new processes get a store with a log; see hasLog
 	silent           bool          // the nodes replicate nothing; see writeSilently
+	repairDelayed    bool          // no region provides a cart for the repair of another
 	over             bool
 
 	count   counts
@@ -237,7 +240,10 @@ func (w *world) drawRegions(n int) {
 
 // run runs the simulation and returns the first failure, or "".
 func (w *world) run() string {
-	if w.customers != nil {
+	switch {
+	case w.script != nil:
+		return w.runScript(w.script)
+	case w.customers != nil:
 		return w.runScript(w.directCustomers)
 	}
 	return w.runScript(w.direct)
@@ -344,6 +350,7 @@ func (w *world) openShop() (shoppers []chan struct{}) {
 		s := &session{
 			world: w, name: fmt.Sprintf("s%d", i), home: w.machines[w.rand.IntN(len(w.machines))],
 			echoes: w.rand.IntN(3) > 0, hops: [...]float64{0, 0.1, 0.5, 1}[w.rand.IntN(4)],
+			byToken: i%2 == 0,
 		}
 		done := make(chan struct{})
 		shoppers = append(shoppers, done)
@@ -443,17 +450,14 @@ func (w *world) converge() {
 	gone := w.count["leaves"]+w.count["machines lost"] > 0 && !w.logMode()
 	began := w.now
 	equal := func() bool {
-		reason = w.check.differences(!gone)
+		reason = w.check.differencesExcept(w.check.staleCarts(), !gone)
 		return reason == ""
 	}
-	converged := w.until(w.convergeTimeout(), equal)
-	if !converged && w.check.staleLoadRemains() {
-		converged = w.until(rescanTimeout, equal)
-	}
-	if !converged {
+	if !w.until(w.convergeTimeout(), equal) {
 		w.fail("convergence", "%v after placement settled: %s", w.now-began, reason)
 		return
 	}
+	w.count["stale carts excused"] += len(w.check.staleCarts())
 	if !w.until(rescanTimeout+convergeTimeout, func() bool { reason = w.check.differences(true); return reason == "" }) {
 		w.fail("convergence", "%v after the nodes converged: %s", rescanTimeout+convergeTimeout, reason)
 		return
@@ -620,6 +624,9 @@ func (w *world) checkPeriodically() {
 			w.impairedAt = w.now
 		}
 		w.check.checkAll()
+		if w.shopping {
+			w.check.noteReachableCopies()
+		}
 		w.checkStreams()
 		w.check.settle()
 		w.checkPeriodically()
