@@ -2944,9 +2944,10 @@ export interface components {
          *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
          *     removing a line keeps any units that another client added in the meantime.
          *
-         *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-         *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-         *     returns 400. A context from before a customer's cart expired is not waited for.
+         *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+         *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+         *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+         *     waited for.
          * @example AXQ0xVoBq3LzGm8CAQ
          */
         CartContext: string;
@@ -3270,9 +3271,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3348,9 +3350,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3446,9 +3449,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3575,9 +3579,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3692,9 +3697,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3793,9 +3799,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -3899,9 +3906,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4023,9 +4031,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4131,9 +4140,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4239,9 +4249,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4385,9 +4396,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4440,9 +4452,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4495,9 +4508,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4626,9 +4640,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -4680,9 +4695,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
@@ -5455,9 +5471,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, then returns 503 `context-unavailable`. If that
-                 *     error persists, you can retrieve the cart without this header. A malformed context, or one from another cart,
-                 *     returns 400. A context from before a customer's cart expired is not waited for.
+                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
                  * @example AXQ0xVoBq3LzGm8CAQ
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
