@@ -113,6 +113,11 @@ func TestJudge(t *testing.T) {
 			"newer: stored carts written by a later release: 2; they are kept, and get 503 until this node is upgraded",
 		},
 		{
+			"pulled carts do not fit", func(doc *Document) { doc.Carts.Retained.Unretained = 7 }, OK,
+			"retained: carts pulled from other regions that do not fit into the failover buffer: 7; " +
+				"after a failover within --database-lag they must be pulled again",
+		},
+		{
 			"damaged carts", func(doc *Document) { doc.Store.Damaged = 2 }, AtRisk,
 			"damaged: stored carts that fail their checksum: 2; they get 503 unless a node has them in memory",
 		},
