@@ -2,11 +2,13 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"cartd/gossip/replication"
 	"cartd/internal/ops/status"
 )
 
@@ -45,5 +47,17 @@ func TestForgetRegion(t *testing.T) {
 				t.Error("the node got an unexpected request, or did not get the expected one")
 			}
 		})
+	}
+}
+
+func TestForgetRegionNamesTheNeighborThatReachesIt(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, fmt.Sprint(replication.ErrReachable, " from us"), http.StatusConflict)
+	}))
+	defer server.Close()
+	doc := &status.Document{Node: &status.Member{Region: "asia"}, Regions: []status.Region{{Region: "eu"}}}
+	err := forgetRegion(t.Context(), []status.Reading{{Address: server.Listener.Addr().String(), Status: doc}}, "eu")
+	if want := `eu is still reachable from the region "us"`; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
