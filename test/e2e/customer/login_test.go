@@ -112,6 +112,6 @@ func TestJoiningWithAnotherCustomerKey(t *testing.T) {
 	harness.Await(t, "all nodes of the region are active", first.AllActive(3))
 	first.AwaitOwn(200, "Cart-Customer", "anna")
 	for i := range 30 { // the node with the wrong key owns some of these carts
-		first.AddToOwn(fmt.Sprint("customer-", i), 1)
+		first.AddToOwnWithRetries(fmt.Sprint("customer-", i), 1)
 	}
 }

@@ -179,14 +179,10 @@ func NewLogin(t *testing.T) (jwks, authorization string) {
 }
 
 // AsCustomer sends a request on behalf of a customer, and ends the test unless the response has the given status. The
-// node must run with --dev. Unless a 503 is expected, it retries with the same idempotency key after a timeout between nodes.
-func (p *Process) AsCustomer(customer string, status int, method, path, body string) (a Response) {
+// node must run with --dev.
+func (p *Process) AsCustomer(customer string, status int, method, path, body string) Response {
 	p.T.Helper()
-	key := rand.Text()
-	Await(p.T, method+" "+path+" is served", func() bool {
-		a = p.Must(method, path, body, "Cart-Customer", customer, "Idempotency-Key", key)
-		return a.Status == status || !a.mayBeTimeout()
-	})
+	a := p.Must(method, path, body, "Cart-Customer", customer)
 	if a.Status != status {
 		p.T.Fatalf("%s %s: %d %s, want %d", method, path, a.Status, a.Body, status)
 	}
@@ -199,6 +195,26 @@ func (p *Process) AddToOwn(customer string, units int) string {
 	path := "/v1/carts/" + p.AsCustomer(customer, 200, "GET", OwnCart, "").Cart.ID
 	p.AsCustomer(customer, 200, "POST", path+"/line-items", fmt.Sprintf(`{"sku":"TEE-RED","quantity":%d}`, units))
 	return path
+}
+
+// AddToOwnWithRetries is like [Process.AddToOwn], but retries after a timeout between nodes. That also hides faults, so it is only
+// for tests whose many requests pass through other nodes.
+func (p *Process) AddToOwnWithRetries(customer string, units int) {
+	p.T.Helper()
+	send := func(method, path, body string) (a Response) {
+		p.T.Helper()
+		key := rand.Text()
+		Await(p.T, method+" "+path+" is served", func() bool {
+			a = p.Must(method, path, body, "Cart-Customer", customer, "Idempotency-Key", key)
+			return !a.mayBeTimeout()
+		})
+		if a.Status != http.StatusOK {
+			p.T.Fatalf("%s %s: %d %s, want 200", method, path, a.Status, a.Body)
+		}
+		return a
+	}
+	path := "/v1/carts/" + send("GET", OwnCart, "").Cart.ID
+	send("POST", path+"/line-items", fmt.Sprintf(`{"sku":"TEE-RED","quantity":%d}`, units))
 }
 
 // AwaitOwn waits until a request for the customer's own cart, with the given headers, returns status.
