@@ -102,8 +102,16 @@ func TestRateOfEachOperation(t *testing.T) {
 	m := openFullShop(t)
 	s, c := m.with(func(o *Options) { o.Guard = Guard{Rate: 1, Burst: 1} }), m.guestScene()
 	for route := range routes() {
-		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // the bucket gains a token each second
-			status = s.send(c.request(route)).status
+		if !strings.Contains(route, "/v1/") {
+			continue
+		}
+		const maxRequests = 20 // more than two, because the bucket gains a token each second
+		limited := false
+		for i := 0; i < maxRequests && !limited; i++ {
+			limited = s.send(c.request(route)).status == http.StatusTooManyRequests
+		}
+		if !limited {
+			t.Errorf("%s: none of %d requests got 429", route, maxRequests)
 		}
 	}
 }
