@@ -22,7 +22,7 @@ func startSingleRegion(t *testing.T, nodes int) *meshRegion {
 
 func TestStandbyIsJoinedWithRetainedWrites(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, outage condition) {
-		eu := startSingleRegion(t, 3)
+		eu := startSingleRegion(t, 4) // one of them does not own a given cart
 		cold, changed := coldCart(t, eu), coldCart(t, eu)
 		eu.db.forkStandby()
 		changed.do(addN("B", 1))
