@@ -75,7 +75,11 @@ func newSizedPool(
 	config.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		ctx, cancel := context.WithTimeout(ctx, opts.StatementTimeout)
 		defer cancel()
-		if err := p.begin(ctx, c); err != nil {
+		begin := p.begin
+		if opts.onlyServer != "" {
+			begin = p.beginOnStandby
+		}
+		if err := begin(ctx, c); err != nil {
 			return err
 		}
 		if err := src.accept(ctx, c); err != nil {

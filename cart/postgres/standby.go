@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -61,6 +62,7 @@ type writtenProbe struct {
 type standby struct {
 	address string
 	pool    *pool
+	loads   atomic.Int64 // that have succeeded
 
 	mu       sync.Mutex
 	err      error         // from the last check or read; nil if the server has a probe
@@ -93,6 +95,17 @@ func restrictTo(c *pgconn.Config, address string) {
 	attempts := slices.DeleteFunc(targets(c), func(t *pgconn.FallbackConfig) bool { return hostPort(t.Host, t.Port) != address })
 	c.Host, c.Port, c.TLSConfig = attempts[0].Host, attempts[0].Port, attempts[0].TLSConfig
 	c.Fallbacks = attempts[1:]
+}
+
+// beginOnStandby is like begin, and overrides the default isolation level, because a standby rejects every serializable query. A
+// pooler would pass that setting on to other clients.
+func (p *pool) beginOnStandby(ctx context.Context, c *pgx.Conn) error {
+	err := pgx.BeginTxFunc(ctx, c, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(pgx.Tx) error { return p.begin(ctx, c) })
+	if err != nil || p.pooled.Load() {
+		return err
+	}
+	_, err = c.Exec(ctx, "SET default_transaction_isolation = 'read committed'")
+	return err
 }
 
 // start starts the background work, which ends with ctx.
@@ -218,6 +231,18 @@ func (server *standby) record(upToDate time.Duration, err error) {
 	server.upToDate, server.err = upToDate, err
 }
 
+// recordLoad rules out a server that has not responded, so that further loads need not wait for it before its next check. A server
+// is merely busy if other loads have succeeded since their count was loadsBefore.
+func (server *standby) recordLoad(err error, loadsBefore int64) {
+	busy := server.loads.Load() > loadsBefore
+	switch {
+	case err == nil:
+		server.loads.Add(1)
+	case isUnreachable(err), isClientTimeout(err) && !busy:
+		server.record(0, err)
+	}
+}
+
 // ruleOut returns nil if a server was within the lag when the primary last responded, and otherwise the reason that it must not
 // be read.
 func (all *standbys) ruleOut(server *standby) error {
@@ -253,10 +278,9 @@ func (s *Store) LoadFromStandby(ctx context.Context, id rules.ID) (*crdt.State, 
 	}
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
+	loadsBefore := server.loads.Load()
 	rows, _, err := scanRows(ctx, server.pool, 1, selectRow, id[:])
-	if isUnreachable(err) || isClientTimeout(err) {
-		server.record(0, err) // so that further loads need not wait for it before its next check
-	}
+	server.recordLoad(err, loadsBefore)
 	if err != nil {
 		return nil, fmt.Errorf("postgres: load from the standby %s: %w", server.address, retryable(err))
 	}

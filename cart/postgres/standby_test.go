@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -166,5 +167,34 @@ func TestStandbyLagIsMeasuredAtTheStartOfTheOutage(t *testing.T) {
 	}
 	if err := all.ruleOut(&standby{upToDate: 9*time.Minute - time.Second}); !errors.Is(err, errNoProbeSeen) {
 		t.Errorf("behind by more than the lag: got %v, want %v", err, errNoProbeSeen)
+	}
+}
+
+func TestStandbyIsReadIfTheDefaultIsSerializable(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.Start(t)
+	url := asShop(t, primary, primary.Either(primary.Standby(t)))
+	execute(t, primary.URL, "ALTER ROLE shop SET default_transaction_isolation = 'serializable'")
+	s := open(t, url, Options{StandbyLag: time.Minute})
+	b := newBasket()
+	commit(t, s, b.add(t, "apples"))
+	await(t, "the standby is not read", func() bool { return standbyHas(s, b) })
+
+	s.standbys.servers[1].pool.Reset() // the first connection may have preceded the role's setting
+	if !standbyHas(s, b) {
+		t.Error("the standby is not read on a new connection")
+	}
+}
+
+func TestTimeoutRulesOutOnlyASilentStandby(t *testing.T) {
+	server := new(standby)
+	server.recordLoad(nil, 0)
+	server.recordLoad(context.DeadlineExceeded, 0)
+	if server.err != nil {
+		t.Errorf("ruled out by %v, although another load succeeded meanwhile", server.err)
+	}
+	server.recordLoad(context.DeadlineExceeded, 1)
+	if server.err == nil {
+		t.Error("not ruled out, although no load has succeeded")
 	}
 }
