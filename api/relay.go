@@ -206,7 +206,7 @@ func (y *relay) localRequest(ctx context.Context) *http.Request {
 
 // attemptTimeout returns how long one owner has to respond. This is normally a quarter of the request's timeout, which
 // leaves time to try three owners. It is three quarters if the request waits for a database, the ledger or other
-// regions, because a healthy owner can then be slow.
+// regions, or if the database is down, because a healthy owner can then be slow.
 //
 // Time for the shop's endpoints is added. An owner that quotes a cart always gets all of its time, because another
 // owner would only repeat the call to a slow shop.
@@ -215,7 +215,8 @@ func (y *relay) attemptTimeout() time.Duration {
 	timeout := (y.server.timeoutOf(y.in) - shop) / 4
 	durability := y.header.Get("Cart-Durability")
 	extraDurability := durability != "" && durability != "default" && durability != twoZones
-	if extraDurability || endpointOf(y.in).needs(theLedger) || shop > 0 {
+	asksOtherCopies := y.server.service != nil && y.server.service.Stalled() != nil
+	if extraDurability || asksOtherCopies || endpointOf(y.in).needs(theLedger) || shop > 0 {
 		timeout *= 3
 	}
 	if shop > 0 {

@@ -21,6 +21,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil"
 )
 
@@ -590,6 +591,27 @@ func TestRelayIsBounded(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Without the database, an owner may have to ask other regions several times.
+func TestOwnerGetsLongerDuringAnOutage(t *testing.T) {
+	db := new(flakyStore)
+	s := open(t, dev, func(_ *Options, o *cart.Options) { db.Store, o.Store = o.Store, db })
+	attemptTimeout := func() time.Duration {
+		server := &Server{service: s.service, timeout: time.Hour}
+		y := relay{server: server, in: httptest.NewRequest("GET", "/", nil), deadline: time.Now().Add(2 * time.Hour)}
+		return y.attemptTimeout()
+	}
+	usual := attemptTimeout()
+
+	db.down.Store(true)
+	defer db.down.Store(false)
+	if _, _, _, err := s.service.Create(t.Context(), cart.Access{}, "EUR", nil, store.Default); err == nil {
+		t.Fatal("the store has accepted a write")
+	}
+	if got := attemptTimeout(); got != 3*usual {
+		t.Errorf("got %v, want three times %v", got, usual)
 	}
 }
 
