@@ -1928,7 +1928,7 @@ components:
         The token that is returned once when a guest cart is created, or one from `POST …/tokens`. It grants access to
         that cart only; protect it like a password. A wrong or missing token returns the same 404 as an unknown cart. In
         a cluster, a request with a token first waits up to 250 ms, in case another node has just created the cart. With
-        several regions, it may wait up to a second for them to look for it.
+        several regions, it also waits for them to look for it.
 
     Customer:
       type: http
@@ -2064,7 +2064,7 @@ components:
         client has seen. No node then returns an older state, and a write affects only those changes. For example,
         removing a line keeps any units that another client added in the meantime.
 
-        A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+        A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
         then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
         malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
         waited for.

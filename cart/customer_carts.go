@@ -116,5 +116,6 @@ func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) 
 func (c customerCarts) HasFragments(id rules.ID) bool        { return c.s.table.HasFragments(id) }
 func (c customerCarts) Rank(id rules.ID) int                 { return c.s.env.Peers.Rank(id) }
 func (c customerCarts) CaughtUp() bool                       { return c.s.env.CaughtUp() }
+func (c customerCarts) StoreDown() bool                      { return c.s.env.Store.Down.Load() }
 func (c customerCarts) SlotsGained() (<-chan struct{}, bool) { return c.s.table.SlotsGained() }
 func (c customerCarts) Logged() <-chan struct{}              { return c.s.repair.Logged() }

@@ -149,3 +149,43 @@ func TestRefusedSearchIsNotFoundWhileNoRegionIsBehind(t *testing.T) {
 		}
 	})
 }
+
+func TestInventedContextsLeaveTheBudgetOfCustomers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, eu, us, asia := startThreeRegions(t, 2)
+		id := wantAddAs(t, us.first(), "ann", "A", "A=1")
+		testutil.Sleep(meshSaves)
+		eu.replaceNodes(us, asia)
+		eu.db.set(databaseDead)
+		testutil.Sleep(outageNoticed)
+
+		s, seen := eu.first(), rules.ContextOf(us.db.state(id).VV)
+		var flood sync.WaitGroup
+		defer flood.Wait()
+		for range 2 * guestMisses {
+			flood.Go(func() { _, _ = s.Read(t.Context(), rules.NewID(), Access{}, seen) })
+		}
+		wantWithin(t, meshRoundTrip+20*time.Millisecond, "the customer's read", func() {
+			synctest.Wait()
+			if _, err := s.Read(t.Context(), id, Access{Customer: "ann"}, seen); err != nil {
+				t.Error(err)
+			}
+		})
+	})
+}
+
+// Without the store, no check can rule out an erasure marker.
+func TestChecksForMarkersWaitForTheDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		eu := startSingleRegion(t, 3)
+		standby := eu.db.forkStandby()
+		eu.db.set(databaseDead)
+		testutil.Sleep(outageNoticed)
+		wantAddAs(t, eu.first(), "ann", "A", "A=1")
+		before := standby.allLoads()
+		testutil.Sleep(time.Minute)
+		if loads := standby.allLoads() - before; loads > 0 {
+			t.Errorf("the nodes have read the standby %d times without a request", loads)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // If every node's store keeps a change log, saved changes need no repair sessions. A node finds those of its own region
@@ -43,6 +44,9 @@ type LogCarts interface {
 type pullState struct {
 	pullLosses uint64 // counts the events after which changes from the region may be missing
 	pulled     bool   // this node coordinates, and has pulled everything that was saved before the last of them
+
+	// pulledSinceCut is set if the coordinator has caught up since the region was last unreachable while it could save changes.
+	pulledSinceCut bool
 }
 
 // needPull records that changes from the region may be missing until the next pull.
@@ -254,6 +258,18 @@ func (c *Core) reviewPullLocked(r *region) (wanted bool) {
 		r.needPull()
 	}
 	return c.usesLog && c.coordinatesLocked() && !r.pulled
+}
+
+// reviewCutLocked updates r.pulledSinceCut.
+func (c *Core) reviewCutLocked(r *region, now time.Time) {
+	settled := !now.Before(r.settlesAt) // until then, the coordinator's advert may be out of date
+	switch {
+	case r.lacksDatabase():
+	case !r.reachable():
+		r.pulledSinceCut = false
+	case settled && !c.unpulledLocked(r):
+		r.pulledSinceCut = true
+	}
 }
 
 // unpulledLocked reports whether this region's store may lack changes that r has saved, according to the coordinator.

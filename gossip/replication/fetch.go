@@ -219,6 +219,9 @@ func (c *Core) recordResponseLocked(f *fetch, p *peer, it *item) {
 		f.result.Payloads = append(f.result.Payloads, it.body)
 	case lookup.Absent:
 		f.result.Absent = true
+	case lookup.AbsentSoFar:
+		f.result.Absent = true
+		f.result.Behind = true
 	case lookup.NotFound:
 	case lookup.NoStore:
 		needsItsStore := p.region != nil && (f.lacking || c.fetchRequiresLocked(f, p.region))

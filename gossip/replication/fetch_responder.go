@@ -48,8 +48,12 @@ func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) (served bo
 		if p.generation != link {
 			return
 		}
-		if reply.Verdict == lookup.Absent && wasFilling {
+		switch {
+		case reply.Verdict != lookup.Absent:
+		case wasFilling:
 			reply.Verdict = lookup.NotFound
+		case remote && c.behindThirdRegionLocked(p.region):
+			reply.Verdict = lookup.AbsentSoFar
 		}
 		c.sendVerdictLocked(p, id, request, reply)
 	})

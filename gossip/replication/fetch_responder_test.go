@@ -55,13 +55,13 @@ func TestVerdictsCrossTheWire(t *testing.T) {
 		reply lookup.Reply
 		want  lookup.Result
 	}{
-		"found":                 {lookup.Reply{Verdict: lookup.Found, Payload: payload}, lookup.Result{Payloads: [][]byte{payload}}},
-		"absent":                {lookup.Reply{Verdict: lookup.Absent}, lookup.Result{Absent: true}},
-		"not found":             {lookup.Reply{Verdict: lookup.NotFound}, lookup.Result{}},
-		"no store":              {lookup.Reply{Verdict: lookup.NoStore}, lookup.Result{}},
-		"unavailable":           {lookup.Reply{Verdict: lookup.Unavailable}, lookup.Result{Unavailable: true}},
-		"a later release's six": {lookup.Reply{Verdict: 6}, lookup.Result{Unavailable: true}},
-		"its seven":             {lookup.Reply{Verdict: 7}, lookup.Result{Unavailable: true}},
+		"found":             {lookup.Reply{Verdict: lookup.Found, Payload: payload}, lookup.Result{Payloads: [][]byte{payload}}},
+		"absent":            {lookup.Reply{Verdict: lookup.Absent}, lookup.Result{Absent: true}},
+		"not found":         {lookup.Reply{Verdict: lookup.NotFound}, lookup.Result{}},
+		"no store":          {lookup.Reply{Verdict: lookup.NoStore}, lookup.Result{}},
+		"unavailable":       {lookup.Reply{Verdict: lookup.Unavailable}, lookup.Result{Unavailable: true}},
+		"absent so far":     {lookup.Reply{Verdict: lookup.AbsentSoFar}, lookup.Result{Absent: true, Behind: true}},
+		"a later release's": {lookup.Reply{Verdict: 7}, lookup.Result{Unavailable: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := connectedRegions(t, 2, "eu us")
@@ -89,6 +89,7 @@ func TestVerdictOf(t *testing.T) {
 		{request | 3<<59, 0, lookup.NotFound},
 		{request | 4<<59, 0, lookup.NoStore},
 		{request | 5<<59, 0, lookup.Unavailable},
+		{request | 6<<59, 0, lookup.AbsentSoFar},
 	} {
 		if got := verdictOf(&item{kind: kindFetched, n: test.n, m: test.m}); got != test.want {
 			t.Errorf("n %#x, m %d: got verdict %d, want %d", test.n, test.m, got, test.want)

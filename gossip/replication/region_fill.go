@@ -40,6 +40,7 @@ func (c *Core) reviewFillLocked(r *region, now time.Time) {
 		}
 	}
 	c.mergeStateLocked(r, &found)
+	c.reviewCutLocked(r, now)
 	if behind != r.behind {
 		r.behind = behind
 		c.advertiseAt = now
@@ -89,7 +90,7 @@ func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	r := leader.region
 	settling := c.o.Now().Before(r.settlesAt)
 	switch {
-	case r.lacksDatabase(): // no pull can finish, so only the repair of unsaved changes counts
+	case r.lacksDatabase() && r.pulledSinceCut: // no pull can finish, but only unsaved changes can have been missed
 		return leader.needsSync || settling
 	case c.unpulledLocked(r):
 		return true
@@ -117,6 +118,11 @@ func (c *Core) RegionsBehind() (names []string) {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// behindThirdRegionLocked reports whether this region is behind any region other than asker.
+func (c *Core) behindThirdRegionLocked(asker *region) bool {
+	return slices.ContainsFunc(c.regions, func(r *region) bool { return r != asker && !r.forgotten() && c.isBehindLocked(r) })
 }
 
 func (c *Core) isBehindLocked(r *region) bool {

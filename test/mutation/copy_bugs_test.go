@@ -30,7 +30,7 @@ var outageBugs = []bug{
 	},
 	{
 		"assume without the database that a customer has no cart", "cart",
-		"far = t.searchRegionsForCustomer(id)", "far = outcome{absent: true}",
+		"far = t.searchRegionsForCustomer(id, near.absent)", "far = outcome{absent: true}",
 		[]string{"unavailable", "lost-write"},
 		"",
 	},

@@ -124,6 +124,7 @@ func (c *memoryCarts) List(_ context.Context, q store.Query) (carts []store.List
 func (c *memoryCarts) WatchMerged(rules.ID, *crdt.State) bool { return true }
 func (c *memoryCarts) HasFragments(rules.ID) bool             { return false }
 func (c *memoryCarts) Rank(rules.ID) int                      { return c.rank }
+func (*memoryCarts) StoreDown() bool                          { return false }
 func (c *memoryCarts) CaughtUp() bool                         { return !c.behind }
 func (*memoryCarts) Logged() <-chan struct{}                  { return nil }
 func (c *memoryCarts) SlotsGained() (<-chan struct{}, bool)   { return nil, true }

@@ -115,8 +115,11 @@ func (m *Manager) runRepairs() {
 			return
 		}
 		var due []repair
-		now := m.o.Clock.Elapsed()
+		now, storeDown := m.o.Clock.Elapsed(), m.o.Carts.StoreDown()
 		waiting = slices.DeleteFunc(waiting, func(r repair) bool {
+			if r.kind == stray && storeDown { // the check would fail slowly, and delay the other repairs
+				return false
+			}
 			overdue := time.Duration(now-r.since) - r.delay
 			if overdue < 0 || overdue < time.Duration(m.o.Carts.Rank(r.cart))*repairStagger {
 				return false

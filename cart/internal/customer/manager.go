@@ -49,6 +49,8 @@ type Carts interface {
 	Rank(id rules.ID) int
 	// CaughtUp reports whether this node has received the writes of all regions, apart from the most recent ones.
 	CaughtUp() bool
+	// StoreDown reports whether the shared store is known to be unreachable.
+	StoreDown() bool
 	// SlotsGained returns a channel that is closed when this node next gains slots, and whether it knows its slots yet.
 	SlotsGained() (next <-chan struct{}, placed bool)
 	// Logged returns a channel that is closed when this node next finds new entries in the store's change log.

@@ -17,9 +17,11 @@ import (
 
 // outcome is the result of a search among other copies.
 type outcome struct {
-	found  bool // a copy had the cart, and this node now holds that state
-	absent bool // a complete copy has looked for the cart, and lacks it
-	unsure bool // a copy that may have the cart gave no answer
+	found      bool // a copy had the cart, and this node now holds that state
+	absent     bool // a complete copy has looked for the cart, and lacks it
+	conclusive bool // that copy is current with the other regions, so their replies need not be awaited
+	withheld   bool // a copy may have the cart, but cannot provide it
+	unsure     bool // that is so, or a copy that may have the cart gave no answer
 }
 
 // searchWithoutStore looks for a cart that is not resident, while the shared store cannot be read.
@@ -33,11 +35,11 @@ func (t *Table) searchWithoutStore(ctx context.Context, id rules.ID, scope sourc
 	var far outcome
 	switch {
 	case scope == source.ForCustomer:
-		far = t.searchRegionsForCustomer(id)
+		far = t.searchRegionsForCustomer(id, near.absent)
 	case scope > source.ForCustomer:
 		far = t.searchRegions(id, scope, searchWait, foundAnywhere)
 	}
-	mayExist := far.found || near.unsure || t.mayHaveLost(id) || t.Rollbacks.Recovering()
+	mayExist := far.found || far.withheld || near.unsure || t.mayHaveLost(id) || t.Rollbacks.Recovering()
 	return outcome{found: far.found, absent: (near.absent || far.absent) && !mayExist}
 }
 
@@ -93,35 +95,40 @@ func (t *Table) adopt(id rules.ID, states ...*crdt.State) {
 }
 
 const (
-	// searchWait is how long a search waits for other regions if they may be the only ones that can provide the cart.
+	// searchWait is how long a search waits for other regions if this region cannot answer without them.
 	searchWait = time.Second
-	// quickSearchWait applies otherwise. The cart then almost certainly does not exist.
+	// quickSearchWait applies otherwise. It is shorter than the time that an owner has for a forwarded request.
 	quickSearchWait = 400 * time.Millisecond
 )
 
 // searchForMissing asks the other regions for a cart that this region lacks, if the scope gives a reason to. Without a token or a
-// context, the only reason is that this region is known to be behind.
+// context, the only reason is that this region is known to be behind. Otherwise, silence is no reason to doubt the store.
 func (t *Table) searchForMissing(id rules.ID, scope source.Scope) outcome {
 	if scope < source.ByID {
 		return outcome{}
 	}
-	if behind := len(t.Peers.RegionsBehind()) > 0; behind {
-		return t.searchRegions(id, scope, searchWait, foundAnywhere)
-	}
-	if scope == source.ByID {
+	behind := len(t.Peers.RegionsBehind()) > 0
+	if scope == source.ByID && !behind {
 		return outcome{}
 	}
-	return outcome{found: t.searchRegions(id, scope, quickSearchWait, foundAnywhere).found}
+	result := t.searchRegions(id, scope, quickSearchWait, foundAnywhere)
+	return outcome{found: result.found, unsure: result.unsure && behind}
 }
 
-// searchRegionsForCustomer accepts the first definite answer. A first write asks for the same ids several times, so an absence is
-// remembered briefly. A cart that another region creates meanwhile arrives like any other change.
-func (t *Table) searchRegionsForCustomer(id rules.ID) outcome {
+// searchRegionsForCustomer accepts the first conclusive answer. absentHere says that this region has given a definite one. A first
+// write asks for the same ids several times, so an absence is remembered briefly. A cart that another region creates meanwhile
+// arrives like any other change.
+func (t *Table) searchRegionsForCustomer(id rules.ID, absentHere bool) outcome {
 	if t.absences.has(id, t.ticks.Load()) {
 		return outcome{absent: true}
 	}
-	result := t.searchRegions(id, source.ForCustomer, searchWait, func(o outcome) bool { return o.found || o.absent })
-	if result.absent && !result.found {
+	wait := searchWait
+	if absentHere {
+		wait = quickSearchWait
+	}
+	result := t.searchRegions(id, source.ForCustomer, wait, func(o outcome) bool { return o.found || o.conclusive })
+	mayExist := result.found || result.withheld
+	if (result.absent || absentHere) && !mayExist && t.Peers.Abroad() > 0 {
 		t.absences.add(id, t.ticks.Load())
 	}
 	return result
@@ -190,6 +197,8 @@ func (s *regionReplies) add(c source.Copies) {
 	s.outstanding--
 	s.result.found = s.result.found || len(c.States) > 0
 	s.result.absent = s.result.absent || c.Absent
+	s.result.conclusive = s.result.conclusive || c.Absent && !c.Behind
+	s.result.withheld = s.result.withheld || c.Unavailable
 	s.result.unsure = s.result.unsure || c.Unavailable || c.Silent > 0
 	s.closeIfDoneLocked()
 }
@@ -219,13 +228,20 @@ func (t *Table) startSearchLocked(r *Cart) {
 	}
 	r.searching = true
 	withoutStore := t.Mode.SharesStore() && t.Store.Failing()
+	scope, before := source.ByContext, r.latest
+	if _, ok := rules.CustomerOf(before); ok {
+		scope = source.ByCustomerContext
+	}
 	t.Tasks.Go(func() {
 		if withoutStore {
 			t.searchOwnRegion(t.Tasks.Context(), r.id)
 		}
-		t.searchRegions(r.id, source.ByContext, searchWait, func(outcome) bool { return false })
+		result := t.searchRegions(r.id, scope, searchWait, func(outcome) bool { return false })
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		if result.found && r.latest != before {
+			t.searchBudgets[scope].refund()
+		}
 		r.searching = false
 		r.broadcastLocked()
 	})

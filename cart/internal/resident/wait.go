@@ -16,6 +16,8 @@ const (
 	ContextWait = 250 * time.Millisecond
 	// RefreshAfter is the interval at which the cart is refreshed from the store and the peers during that wait.
 	RefreshAfter = 50 * time.Millisecond
+	// contextSearchWait is the rest of quickSearchWait after that. A later reply serves the client's retry.
+	contextSearchWait = RefreshAfter + quickSearchWait - ContextWait
 	// CreationLag is how long after its creation a customer cart may still meet another that was created concurrently,
 	// while all regions are caught up.
 	CreationLag = time.Minute
@@ -88,7 +90,10 @@ func (r *Cart) awaitContextLocked(ctx context.Context, c *rules.Context, at func
 			t.startSearchLocked(r)
 		}
 	}
-	if r.searching && r.awaitForLocked(ctx, searchWait, func() bool { return ready() || !r.searching }) && ready() {
+	if r.searching {
+		r.awaitForLocked(ctx, contextSearchWait, func() bool { return ready() || !r.searching })
+	}
+	if ready() {
 		return r.CheckFormat()
 	}
 	if ctx.Err() != nil {

@@ -15,6 +15,7 @@ import (
 type Copies struct {
 	States      []*crdt.State // their durable states
 	Absent      bool          // one of them has definitely not found the cart
+	Behind      bool          // that one is in a region which is behind a third
 	Unavailable bool          // one of them may have the cart, but cannot provide it
 	Silent      int           // how many have not replied
 	Filling     bool          // this region has yet to receive the cart's slot from another one
@@ -22,7 +23,7 @@ type Copies struct {
 
 // Decode validates the payloads of a result, and counts those that it rejects.
 func (p *Peers) Decode(r lookup.Result) Copies {
-	c := Copies{Absent: r.Absent, Unavailable: r.Unavailable, Silent: r.Silent, Filling: r.Filling}
+	c := Copies{Absent: r.Absent, Behind: r.Behind, Unavailable: r.Unavailable, Silent: r.Silent, Filling: r.Filling}
 	for _, payload := range r.Payloads {
 		d, err := crdt.DecodeDelta(payload)
 		switch {

@@ -2944,7 +2944,7 @@ export interface components {
          *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
          *     removing a line keeps any units that another client added in the meantime.
          *
-         *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+         *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
          *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
          *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
          *     waited for.
@@ -3271,7 +3271,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3350,7 +3350,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3449,7 +3449,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3579,7 +3579,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3697,7 +3697,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3799,7 +3799,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -3906,7 +3906,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4031,7 +4031,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4140,7 +4140,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4249,7 +4249,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4396,7 +4396,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4452,7 +4452,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4508,7 +4508,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4640,7 +4640,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -4695,7 +4695,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.
@@ -5471,7 +5471,7 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
-                 *     A node that lacks those changes waits up to 250 ms for them, or a second longer while it asks other regions. It
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
                  *     waited for.

@@ -17,6 +17,8 @@ const (
 	NoStore Verdict = 4
 	// Unavailable means that the cart may exist, but that the node cannot provide it.
 	Unavailable Verdict = 5
+	// AbsentSoFar is like Absent, from a region that is behind a third one.
+	AbsentSoFar Verdict = 6
 )
 
 // Reply is a verdict with the payload that belongs to it.
@@ -45,7 +47,8 @@ const (
 // Result combines the replies to one request.
 type Result struct {
 	Payloads    [][]byte
-	Absent      bool // some node gave the verdict Absent
+	Absent      bool // some node gave the verdict Absent or AbsentSoFar
+	Behind      bool // it was the latter
 	Unavailable bool // some node gave the verdict Unavailable
 	Silent      int  // the nodes and regions whose reply is needed but missing
 	Filling     bool // the asking region has yet to receive the cart's slot from some other region
