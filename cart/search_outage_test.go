@@ -21,7 +21,7 @@ func TestOutageDoesNotSlowOtherRegions(t *testing.T) {
 				for range lostNodes {
 					eu.nodes[0].kill()
 				}
-				testutil.Sleep(meshSettles + outageNoticed)
+				testutil.Sleep(2 * outageNoticed) // and announced
 
 				s := us.first()
 				wantTakes(t, 0, func() { wantAddAs(t, s, "ann", "A", "A=1") })

@@ -88,15 +88,15 @@ func (c *Core) fillingLocked(slot int) bool {
 // region, could provide.
 func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	r := leader.region
-	settling := c.o.Now().Before(r.settlesAt)
 	switch {
 	case r.lacksDatabase() && r.pulledSinceCut: // no pull can finish, but only unsaved changes can have been missed
-		return leader.needsSync || settling
+		return leader.needsSync
 	case c.unpulledLocked(r):
 		return true
 	case leader.shared.has(slot):
 		return leader.needsSync
 	}
+	settling := c.o.Now().Before(r.settlesAt)
 	return settling || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
 }
 
