@@ -324,8 +324,8 @@ bench-nodes: ## compare requests to any node with requests to the owner, in ROUN
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkNodes$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS)
 
 bench-outage: ROUNDS = 1
-bench-outage: DURATION ?= 5s
-bench-outage: ## measure adds in three regions while one has no database, in ROUNDS (1) rounds of DURATION (5s) per measurement; ONLY=killed,hung; CARTD= measures another binary (Linux, PostgreSQL)
+bench-outage: DURATION ?= 10s
+bench-outage: ## measure adds in three regions while one has no database, in ROUNDS (1) rounds of DURATION (10s) per measurement; ONLY=killed,hung; CARTD= measures another binary (Linux, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkOutage$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) \
 		$(if $(CARTD),-bench.cartd $(abspath $(CARTD)))
 

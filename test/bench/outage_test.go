@@ -18,7 +18,7 @@ import (
 var benchCartd = flag.String("bench.cartd", "", "cartd binary for BenchmarkOutage, for comparison (default: build this checkout)")
 
 const (
-	visitInterval = 200 * time.Millisecond // between two visits of one kind in a region
+	visitInterval = 500 * time.Millisecond // between two visits of one kind in a region; twelve processes share the machine
 	visitTimeout  = 5 * time.Second
 	outageGrace   = 3 * time.Second // at the start of an outage, adds may fail
 	// nodeLossSettling lets the other nodes notice that a node is dead. Only then do other regions try to catch up with its
