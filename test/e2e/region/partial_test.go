@@ -45,7 +45,8 @@ func TestPartialPartition(t *testing.T) {
 	for _, c := range []harness.HeldCart{traveler, buyer} {
 		harness.Await(t, "us has the cart", func() bool { return us.Must("GET", c.Path(), "", c.As...).Cart.TotalQuantity == 1 })
 	}
-	harness.Expect(t, http.StatusOK, &asia.Process, "GET", checkout, "", buyer.As...)
+	asShopper := append([]string{"Cart-Customer", "ben"}, buyer.As...) // with --dev, a caller without a customer is the back end
+	harness.Expect(t, http.StatusOK, &asia.Process, "GET", checkout, "", asShopper...)
 	ada := asia.CartOf([]string{"Cart-Customer", "ada"}, "EUR")
 	asia.Merge(traveler, ada)
 	if units := harness.Expect(t, http.StatusOK, &asia.Process, "GET", ada.Path(), "", ada.As...).Cart.TotalQuantity; units != 1 {
