@@ -33,18 +33,42 @@ func readInvented(t *testing.T, s *Service, a Access, n int) (notFound int) {
 	return int(denied.Load())
 }
 
+// flood calls request often enough to use up a budget of s, and then faster than that is replaced.
+func flood(t *testing.T, s *Service, request func()) (stop func()) {
+	t.Helper()
+	var requests sync.WaitGroup
+	var over atomic.Bool
+	refused := s.Stats().Searches.Refused
+	requests.Go(func() {
+		for n := 2 * guestMisses; !over.Load(); n = 2 {
+			for range n {
+				requests.Go(request)
+			}
+			time.Sleep(time.Millisecond)
+		}
+	})
+	testutil.Sleep(20 * time.Millisecond)
+	if s.Stats().Searches.Refused == refused {
+		t.Error("the budget is not used up")
+	}
+	return func() {
+		over.Store(true)
+		requests.Wait()
+	}
+}
+
 func TestInventedIDsDoNotOverloadOtherRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, eu, us, asia := startThreeRegions(t, 2)
 		eu.db.set(databaseDead)
 		testutil.Sleep(outageNoticed)
 		const batches, batch, pause = 20, 100, 100 * time.Millisecond
-		var flood sync.WaitGroup
+		var readers sync.WaitGroup
 		for range batches {
-			flood.Go(func() { readInvented(t, eu.first(), Access{Token: &rules.Token{1}}, batch) })
+			readers.Go(func() { readInvented(t, eu.first(), Access{Token: &rules.Token{1}}, batch) })
 			testutil.Sleep(pause)
 		}
-		flood.Wait()
+		readers.Wait()
 
 		const limit = 4 * guestMisses // the initial budget, and up to three seconds
 		for _, r := range []*meshRegion{us, asia} {
@@ -69,21 +93,8 @@ func TestInventedIDsLeaveTheBudgetsOfOtherShoppers(t *testing.T) {
 		eu.db.set(databaseDead)
 		testutil.Sleep(outageNoticed)
 
-		var flood sync.WaitGroup
-		var over atomic.Bool
-		defer flood.Wait()
-		defer over.Store(true)
 		for _, a := range []Access{{Token: &rules.Token{1}}, {Trusted: true}} {
-			flood.Go(func() {
-				for n := 2 * guestMisses; !over.Load(); n = 2 { // then faster than the budget is replaced
-					flood.Go(func() { readInvented(t, s, a, n) })
-					time.Sleep(time.Millisecond)
-				}
-			})
-		}
-		testutil.Sleep(20 * time.Millisecond)
-		if s.Stats().Searches.Refused == 0 {
-			t.Fatal("the budget is not used up")
+			defer flood(t, s, func() { readInvented(t, s, a, 1) })()
 		}
 
 		const oneSearch = meshRoundTrip + 20*time.Millisecond
@@ -186,6 +197,29 @@ func TestChecksForMarkersWaitForTheDatabase(t *testing.T) {
 		testutil.Sleep(time.Minute)
 		if loads := standby.allLoads() - before; loads > 0 {
 			t.Errorf("the nodes have read the standby %d times without a request", loads)
+		}
+	})
+}
+
+func TestInventedContextsDoNotStopACustomerFromCatchingUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		eu, us, asia := startPartialPartition(t)
+		s, elsewhere := asia.first(), newFakeStore()
+		author, id := startWithCustomers(t, elsewhere, Options{})
+		executeAsAnn(t, author, id, addN("A", 1))
+		asia.db.put(id, elsewhere.state(id))
+		wantAnnCart(t, s, id, "A=1")
+		executeAsAnn(t, author, id, addN("A", 1))
+		latest := elsewhere.state(id)
+		eu.db.put(id, latest)
+		us.db.put(id, latest)
+
+		seen := rules.ContextOf(latest.VV)
+		stop := flood(t, s, func() { _, _ = s.Read(t.Context(), rules.NewID(), Access{}, seen) })
+		defer stop()
+		state, err := s.Read(t.Context(), id, annAccess, seen)
+		if err != nil || linesOf(state) != "A=2" {
+			t.Errorf("got %s, %v; want A=2", dumpOf(state), err)
 		}
 	})
 }
