@@ -145,7 +145,7 @@ func TestRegionThatIsBeingFilledIsNotDefinite(t *testing.T) {
 	expect(t, "while it is being filled", askRegion(t, s, eu, cartID(2)), lookup.Result{})
 	expect(t, "among its own nodes", askOwners(s, s.in("ap")[0], cartID(2)), lookup.Result{Filling: true})
 
-	s.stall("eu", false)
+	s.stallEU(false)
 	s.run(5 * time.Second)
 	expect(t, "afterward", askRegion(t, s, eu, cartID(2)), lookup.Result{Absent: true})
 }

@@ -35,9 +35,9 @@ func expectFetched(t *testing.T, s *testCluster, region string, id [16]byte, wan
 	}
 }
 
-// stall sets whether a region's nodes report their slots as unindexed, which prevents repair with other regions.
-func (s *testCluster) stall(region string, stalled bool) {
-	for _, a := range s.in(region) {
+// stallEU sets whether the nodes of eu report their slots as unindexed, which prevents repair with other regions.
+func (s *testCluster) stallEU(stalled bool) {
+	for _, a := range s.in("eu") {
 		a.carts.seeded = !stalled
 	}
 }
@@ -46,7 +46,7 @@ func (s *testCluster) stall(region string, stalled bool) {
 func filling(t *testing.T) *testCluster {
 	s := connectedRegions(t, 3, "eu")
 	s.nodes[0].change(cartID(1))
-	s.stall("eu", true)
+	s.stallEU(true)
 	s.start("ap", 3)
 	s.run(2 * settleFor)
 	return s
@@ -61,7 +61,7 @@ func TestRegionThatIsBeingFilled(t *testing.T) {
 	s.cutRegions()
 	expectFetched(t, s, "ap", cartID(1), cartUnknown)
 
-	s.stall("eu", false)
+	s.stallEU(false)
 	s.linkBridges()
 	s.run(5 * time.Second)
 	s.expectEqual(1)
@@ -111,7 +111,7 @@ func TestAllNodesFetchRemotelyDuringLongRepair(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
 	s.nodes[0].change(cartID(1))
-	s.stall("eu", true)
+	s.stallEU(true)
 	s.linkBridges()
 	s.run(2 * settleFor)
 	expectFetched(t, s, "us", cartID(1), cartFound)

@@ -102,6 +102,7 @@ func (d *distantRegions) dialer(in net.Conn) *distantRegion {
 	if err != nil {
 		return nil
 	}
+	//nolint:staticcheck // the replacement is faster with many sockets, and needs another module
 	sockets, _ := fs.NetTCP() // without them, no process matches
 	var target string
 	for _, s := range sockets {

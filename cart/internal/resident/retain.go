@@ -218,11 +218,11 @@ func (sh *shard) recentIDs() []rules.ID {
 	return sh.residentIDs(func(c idleCart) bool { return sh.table.retention.recent(c.savedIn()) })
 }
 
-// removeLocked removes a cart from g and returns its runs. The caller must hold the lock of g's shard.
-func (ret *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
-	runs = g.carts[id]
+// removeLocked removes a cart from g. The caller must hold the lock of g's shard.
+func (ret *retention) removeLocked(g *generation, id rules.ID) {
+	runs := g.carts[id]
 	if runs == nil {
-		return nil
+		return
 	}
 	delete(g.carts, id)
 	size := sizeRetained
@@ -231,7 +231,6 @@ func (ret *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
 	}
 	ret.counters.carts.Add(-1)
 	ret.bytesOf(g).Add(int64(-size))
-	return runs
 }
 
 // clearLocked drops all changes of g. The caller must hold the lock of g's shard.
