@@ -148,9 +148,9 @@ func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart, scope source.
 		defer stop()
 		t.refreshLocked(r)
 		r.awaitLocked(ctx, over, func() bool { return r.freshness != refreshing || r.refreshedAt >= minTick })
-	}
-	if r.refreshedAt < minTick && r.freshness == unread && t.Mode.SharesStore() {
-		t.refreshWithoutStoreLocked(r, scope)
+		if r.refreshedAt < minTick && r.freshness == unread && t.Mode.SharesStore() {
+			t.refreshWithoutStoreLocked(ctx, over, r, scope)
+		}
 	}
 	sh := t.shard(r.id)
 	sh.mu.Lock()
@@ -167,17 +167,26 @@ func (t *Table) updateNonOwnedLocked(ctx context.Context, r *Cart, scope source.
 }
 
 // refreshWithoutStoreLocked refreshes a non-owned copy that neither the store nor the peers' memory has provided. It releases r.mu
-// while it waits.
-func (t *Table) refreshWithoutStoreLocked(r *Cart, scope source.Scope) {
-	r.waiting++ // prevents eviction
-	r.mu.Unlock()
-	result := t.searchWithoutStore(t.Tasks.Context(), r.id, scope)
-	r.mu.Lock()
-	r.waiting--
-	t.joinFragmentsLocked(r)
-	if result.found {
-		r.refreshedAt = t.ticks.Load() + 1
+// while it waits. If ctx is done or over is closed first, the search continues in the background.
+func (t *Table) refreshWithoutStoreLocked(ctx context.Context, over <-chan struct{}, r *Cart, scope source.Scope) {
+	if t.Tasks.Stopping() {
+		return
 	}
+	done := false
+	r.waiting++ // prevents eviction
+	t.Tasks.Go(func() {
+		result := t.searchWithoutStore(t.Tasks.Context(), r.id, scope)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.waiting--
+		t.joinFragmentsLocked(r)
+		if result.found {
+			r.refreshedAt = t.ticks.Load() + 1
+		}
+		done = true
+		r.broadcastLocked()
+	})
+	r.awaitLocked(ctx, over, func() bool { return done })
 }
 
 // Invalidate makes the next request refresh a non-owned copy, however recent it is. Requests that span several carts
