@@ -91,6 +91,26 @@ func (c *checker) checkDenial(n *node, q *request, began time.Duration) {
 	}
 }
 
+// oftenCutPair is the value of FAULT that makes every run with three regions end with a partial partition.
+const oftenCutPair = "cut a pair"
+
+// settlingTime is how long after a possible loss a region asks the others for every missing cart. It mirrors package replication.
+const settlingTime = 10 * time.Second
+
+// lastCut takes a cart across a partial partition after all other faults. Among them, regions usually ask each other anyway.
+func (w *world) lastCut() {
+	w.sleep(settlingTime, nil)
+	w.severed = true
+	from, to := w.severPair()
+	w.sleep(time.Duration(w.rand.Int64N(int64(2*staleLinkTime))), nil)
+	if w.travel(from, to) {
+		w.count["carts found across a cut"]++
+	}
+	w.network.severed = [maxRegions][maxRegions]bool{}
+	w.severed = false
+	w.converge()
+}
+
 // cutPair temporarily separates two of three regions, which both still reach the third. Shoppers take new carts across the cut.
 func (w *world) cutPair() {
 	if len(w.regions) < 3 || w.severed {
@@ -103,7 +123,8 @@ func (w *world) cutPair() {
 	for range 2 {
 		w.startFault(func(*world) {
 			w.sleepBetween(0, 8*time.Second)
-			if !healed && w.customers == nil && w.travel(from, to) && !healed {
+			mayTravel := !healed && !isClosed(w.healing) && w.customers == nil
+			if mayTravel && w.travel(from, to) && !healed {
 				w.count["carts found across a cut"]++
 			}
 		})
@@ -127,15 +148,12 @@ func (w *world) severPair() (a, b *region) {
 
 // travel creates a cart in one region, and reports whether a read with its token then finds it in another.
 func (w *world) travel(from, to *region) (found bool) {
-	if isClosed(w.healing) {
-		return false
-	}
 	s := &session{world: w, name: "traveler", home: from.machines[0], byToken: true}
 	s.create()
 	if s.subject == nil {
 		return false
 	}
-	w.sleepBetween(0, 2*longestLoad)
+	w.sleep(time.Duration(w.rand.Int64N(int64(2*longestLoad))), nil)
 	q := &request{kind: toRead}
 	s.address(q)
 	a := w.call(to.machines[0].process, q)

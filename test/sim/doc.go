@@ -38,6 +38,7 @@
 //     Five seconds later, the owners' replicas must be equal. Several regions get extra time for one routine repair
 //     or pull, because an author may have died before sending its change, and for one abandoned session, because a new
 //     bridge may not have a return route yet. Non-owners must release their data.
+//   - Half of the runs with three regions have one more partial partition, and must converge again.
 //   - Every node serves a write and a read, the checkers inspect every replica, and all nodes are closed. In a third
 //     of the runs in log mode, the last writes go only to a database, so that the other owners must find them in a log.
 //

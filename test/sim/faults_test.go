@@ -32,7 +32,7 @@ var faults = []fault{
 // faultsOfRegions are additional faults for runs with several regions.
 var faultsOfRegions = []fault{
 	{"cut off", 20, (*world).cutOff},
-	{"cut a pair", 30, (*world).cutPair},
+	{oftenCutPair, 30, (*world).cutPair},
 	{"strand", 10, (*world).strand},
 	{"lose a region", 14, (*world).loseRegion},
 }

@@ -335,6 +335,9 @@ func (w *world) direct() {
 		w.lastFailover()
 	}
 	w.converge()
+	if len(w.regions) == 3 && (w.seed%2 == 0 || w.often.has(oftenCutPair)) && !w.failed() {
+		w.lastCut()
+	}
 	// An idle hour is slow to simulate with a standby, since nodes then poll the database and expire retained writes.
 	if w.plan.clocks && (w.often.has("purge") || w.rand.IntN(6) == 0 && w.plan.lag == 0) {
 		w.purges()
@@ -624,7 +627,7 @@ func (w *world) checkPeriodically() {
 			w.impairedAt = w.now
 		}
 		w.check.checkAll()
-		if w.shopping {
+		if w.shopping || w.severed {
 			w.check.noteReachableCopies()
 		}
 		w.checkStreams()
