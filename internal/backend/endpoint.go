@@ -23,6 +23,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart/quote"
+	"cartd/internal/base/httppool"
 )
 
 // Limits on a response, in bytes.
@@ -50,15 +51,14 @@ type endpoint struct {
 	client *http.Client
 }
 
-// newEndpoint returns an endpoint with at most conns connections. Its name appears in logs and spans.
+// newEndpoint returns an endpoint with at most conns connections in each pool. Its name appears in logs and spans.
 func newEndpoint(name string, o Options, conns int) *endpoint {
 	o.Timeout = cmp.Or(o.Timeout, quote.DefaultTimeout)
 	if o.Dial == nil {
 		o.Dial = (&net.Dialer{Timeout: o.Timeout}).DialContext // a dial outlives its request, so it needs its own limit
 	}
-	e := &endpoint{opts: o, client: &http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
+	newPool := func() *http.Transport {
+		return &http.Transport{
 			Proxy:                  http.ProxyFromEnvironment,
 			DialContext:            o.Dial,
 			TLSHandshakeTimeout:    o.Timeout,
@@ -69,7 +69,11 @@ func newEndpoint(name string, o Options, conns int) *endpoint {
 			ForceAttemptHTTP2:      true,
 			// Without pings, all requests could share a dead connection.
 			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: o.Timeout},
-		},
+		}
+	}
+	e := &endpoint{opts: o, client: &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport:     httppool.New(newPool),
 	}}
 	e.name, e.log = name, cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return e

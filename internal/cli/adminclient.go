@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartd/internal/base/httppool"
 	"cartd/internal/ops/status"
 )
 
@@ -69,13 +70,15 @@ func fetchDocument(ctx context.Context, address, path string) (doc *status.Docum
 	return doc, raw, nil
 }
 
+var adminHTTPClient = &http.Client{Transport: httppool.Default()}
+
 // callAdmin sends a request to the admin listener at address, and returns the response's status code and body.
 func callAdmin(ctx context.Context, method, address, path string) (code int, body []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := adminHTTPClient.Do(request)
 	if err != nil {
 		if e := new(url.Error); errors.As(err, &e) {
 			err = e.Err // drop the URL; callers add the address

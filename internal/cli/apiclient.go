@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/api"
+	"cartd/internal/base/httppool"
 	"cartd/internal/base/retry"
 	"cartd/internal/keyfile"
 )
@@ -52,6 +53,7 @@ type apiClient struct{ url, key string }
 
 // apiHTTPClient does not follow redirects, because a redirect could turn a DELETE into a GET.
 var apiHTTPClient = &http.Client{
+	Transport:     httppool.Default(),
 	Timeout:       apiTimeout,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }

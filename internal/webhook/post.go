@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/base/httppool"
 )
 
 const (
@@ -21,17 +23,22 @@ const (
 
 var errNoResponse = fmt.Errorf("no response within %v", responseTimeout)
 
-func newClient() *http.Client {
-	return &http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
+func newClient(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Client {
+	newPool := func() *http.Transport {
+		return &http.Transport{
 			Proxy:                  http.ProxyFromEnvironment,
+			DialContext:            dial,
 			TLSHandshakeTimeout:    responseTimeout,
 			MaxIdleConnsPerHost:    maxInFlight,
 			IdleConnTimeout:        time.Minute,
 			MaxResponseHeaderBytes: maxResponse,
+			ForceAttemptHTTP2:      true,
 			HTTP2:                  &http.HTTP2Config{SendPingTimeout: responseTimeout}, // without pings, all attempts could share a dead connection
-		},
+		}
+	}
+	return &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport:     httppool.New(newPool),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -68,7 +69,7 @@ func NewSender(opts Options) *Sender {
 	opts.Timeout = max(opts.Timeout, outboxTimeout)
 	return &Sender{
 		opts:       opts,
-		client:     newClient(),
+		client:     newClient(new(net.Dialer).DialContext),
 		pollEvery:  pollEvery,
 		logFailure: rate.Sometimes{Interval: time.Minute},
 		logDropped: rate.Sometimes{Interval: time.Minute},

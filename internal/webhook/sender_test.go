@@ -31,6 +31,7 @@ type world struct {
 	ledger     *sqlledger.Ledger
 	ledgerDown atomic.Bool // makes Settle fail
 	conns      chan net.Conn
+	dials      atomic.Int64
 	poll       time.Duration
 
 	mu    sync.Mutex
@@ -114,11 +115,12 @@ func (w *world) start() (s *Sender, stop func()) {
 		Render: func(c *checkout.Checkout) []byte { return fmt.Appendf(nil, "%q", c.ID) },
 	})
 	s.pollEvery = w.poll
-	s.client.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+	s.client = newClient(func(context.Context, string, string) (net.Conn, error) {
+		w.dials.Add(1)
 		near, far := net.Pipe()
 		w.conns <- far
 		return near, nil
-	}
+	})
 	ctx, cancel := context.WithCancel(w.Context())
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(ctx) })
@@ -225,6 +227,19 @@ func TestAbandonedCartsDelayNoSale(t *testing.T) {
 		w.Buy(ledgertest.Fresh(""))
 		w.Equal("undelivered just after the sale", len(w.after(2*time.Second)), backlog)
 		w.Equal("undelivered in the end", len(w.after(30*time.Second)), 0)
+	})
+}
+
+// The receiver's name is resolved only for a new connection.
+func TestBusySenderReconnects(t *testing.T) {
+	inWorld(t, func(http.ResponseWriter, *http.Request, int) {}, func(w *world) {
+		w.poll = 5 * time.Second
+		w.start()
+		for range 12 { // for two minutes, and too often for the connection to time out
+			w.Open(ledgertest.Fresh(""))
+			w.Equal("undelivered", len(w.after(10*time.Second)), 0)
+		}
+		w.Equal("connections", w.dials.Load(), int64(2))
 	})
 }
 

@@ -128,6 +128,8 @@ func figures(t *testing.T) []figure {
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "slowRequest"},
 		{"most one warning {a minute}", "internal/node/tracing", "lossLogEvery"},
+		{"files are read again {every minute}", "internal/base/httppool", "MaxAge"},
+		{"on a connection for at most {a minute}", "internal/base/httppool", "MaxAge"},
 		{"other nodes for about {2 s}", "cart/postgres", "stallLimit + reapPause"},
 		{"an idle transaction after {1500 ms}", "cart/postgres", "stallLimit"},
 		{"intervals that grow to {10 minutes}", "cart/internal/pull", "maxRejectedDelay"},

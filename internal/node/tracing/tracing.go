@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -35,11 +37,7 @@ func Start(
 		return nil, nil, err
 	}
 	logOpenTelemetryErrors(log)
-	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.JoinPath("v1", "traces").String())}
-	if u.Scheme == "http" { // with plain HTTP, certificates from OTEL_ variables would be an error
-		options = append(options, otlptracehttp.WithTLSClientConfig(nil))
-	}
-	exporter, err := otlptracehttp.New(ctx, options...)
+	exporter, err := newExporter(ctx, u)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -61,6 +59,17 @@ func Start(
 		defer cancelAbort()
 		return provider.Shutdown(uncanceled)
 	}, nil
+}
+
+func newExporter(ctx context.Context, collector *url.URL) (*renewingExporter, error) {
+	options := []otlptracehttp.Option{
+		otlptracehttp.WithEndpointURL(collector.JoinPath("v1", "traces").String()),
+		otlptracehttp.WithProxy(http.ProxyFromEnvironment), // the default, but without the option all exporters share their connections
+	}
+	if collector.Scheme == "http" { // with plain HTTP, certificates from OTEL_ variables would be an error
+		options = append(options, otlptracehttp.WithTLSClientConfig(nil))
+	}
+	return newRenewingExporter(ctx, func(ctx context.Context) (sdk.SpanExporter, error) { return otlptracehttp.New(ctx, options...) })
 }
 
 // lossLoggingExporter drops the spans that it fails to export, and logs their number at most once per lossLogEvery.
@@ -88,7 +97,7 @@ func (c *lossLoggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadO
 // logOpenTelemetryErrors sends OpenTelemetry's internal errors, which are mostly about invalid variables, to log. The
 // setting applies to the whole process.
 func logOpenTelemetryErrors(log *slog.Logger) {
-	otel.SetLogger(logr.New(errorSink{log}))
+	otel.SetLogger(logr.New(errorSink{log, new(sync.Map)}))
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		if !errors.Is(err, resource.ErrPartialResource) { // Start logs this error itself
 			log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", err)
@@ -97,7 +106,10 @@ func logOpenTelemetryErrors(log *slog.Logger) {
 }
 
 // errorSink is a [logr.LogSink] that logs only errors. It drops their key-value pairs, which may contain credentials.
-type errorSink struct{ log *slog.Logger }
+type errorSink struct {
+	log    *slog.Logger
+	logged *sync.Map // the texts of the errors so far; each new exporter reads the same variables again
+}
 
 func (c errorSink) Init(logr.RuntimeInfo) {}
 
@@ -106,8 +118,10 @@ func (c errorSink) Enabled(int) bool { return false }
 func (c errorSink) Info(int, string, ...any) {}
 
 func (c errorSink) Error(err error, what string, _ ...any) {
-	c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings",
-		"error", fmt.Errorf("%s: %w", what, err))
+	err = fmt.Errorf("%s: %w", what, err)
+	if _, repeated := c.logged.LoadOrStore(err.Error(), nil); !repeated {
+		c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", err)
+	}
 }
 
 func (c errorSink) WithValues(...any) logr.LogSink { return c }
