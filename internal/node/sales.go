@@ -204,6 +204,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 	if s.webhooks != nil {
 		w := s.webhooks.Stats()
 		report.Webhooks.Delivered, report.Webhooks.Failed = w.Delivered, w.Failed
+		report.Webhooks.DroppedOrders = status.DroppedOrders(w.DroppedOrders)
 	}
 	return report
 }

@@ -51,7 +51,10 @@ type Options struct {
 
 // Stats counts a sender's delivery attempts. GivenUp counts the failed attempts after which an event was given up;
 // Failed includes them.
-type Stats struct{ Delivered, Failed, GivenUp int64 }
+type Stats struct {
+	Delivered, Failed, GivenUp int64
+	DroppedOrders              DroppedOrders
+}
 
 // Sender delivers the events of an outbox. Several senders may share one outbox.
 type Sender struct {
@@ -60,6 +63,7 @@ type Sender struct {
 	pollEvery time.Duration
 
 	delivered, failed, givenUp        atomic.Int64
+	dropped                           droppedOrders
 	logFailure, logDropped, logOutbox rate.Sometimes
 }
 
@@ -78,7 +82,9 @@ func NewSender(opts Options) *Sender {
 }
 
 // Stats returns the sender's counters. It is safe for concurrent use.
-func (s *Sender) Stats() Stats { return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load()} }
+func (s *Sender) Stats() Stats {
+	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load()}
+}
 
 // Run delivers events until ctx is done. It then aborts the attempts in flight and returns their events to the outbox.
 func (s *Sender) Run(ctx context.Context) {
@@ -167,9 +173,8 @@ func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outco
 		s.delivered.Add(1)
 		o.Delivered = true
 	case isGone(err):
-		s.failed.Add(1)
 		o.Delivered = true
-		s.logDropped.Do(func() { s.opts.Logger.Info("dropping a webhook that the receiver rejected with 410", "id", e.ID) })
+		s.reportDropped(e)
 	case ctx.Err() != nil && !errors.As(err, new(statusError)): // aborted by shutdown, so the attempt does not count
 		o.Due = time.Now()
 	default:

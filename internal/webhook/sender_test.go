@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -33,6 +34,8 @@ type world struct {
 	conns      chan net.Conn
 	dials      atomic.Int64
 	poll       time.Duration
+	logger     *slog.Logger // writes to log
+	log        strings.Builder
 
 	mu    sync.Mutex
 	tries map[string][]time.Time // attempt times by event id
@@ -50,6 +53,7 @@ func inWorld(t *testing.T, respond func(w http.ResponseWriter, r *http.Request, 
 			Shop: ledgertest.Shop{TB: t, Ledger: l}, ledger: l,
 			conns: make(chan net.Conn), poll: pollEvery, tries: make(map[string][]time.Time),
 		}
+		w.logger = slog.New(slog.NewTextHandler(&w.log, nil))
 		server := http.Server{Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { respond(out, r, w.receive(r)) })}
 		go func() { w.Equal("result of Serve", server.Serve(w), http.ErrServerClosed) }()
 		t.Cleanup(func() { w.Check(errors.Join(server.Close(), l.Close())) })
@@ -112,6 +116,7 @@ func (w *world) start() (s *Sender, stop func()) {
 	w.Check(err)
 	s = NewSender(Options{
 		URL: "http://localhost/token", Secrets: func() Secrets { return secrets }, Outbox: w,
+		Logger: w.logger,
 		Render: func(c *checkout.Checkout) []byte { return fmt.Appendf(nil, "%q", c.ID) },
 	})
 	s.pollEvery = w.poll

@@ -140,3 +140,18 @@ func salesNeedIntervention(in *incident) {
 	}
 	in.Inline("cartd webhooks resend --all").Succeeds()
 }
+
+func orderIsDropped(in *incident) {
+	url, receiver := in.fakeService("")
+	s := in.site(2, "--webhook-url", url, "--webhook-secret-file", filetest.New(in.t, "whsec_"+harness.Keygen(in.t)), "--drain-time", "0s")
+	in.start(s)
+	a, b := s.Machines[0], s.Machines[1]
+
+	receiver.Store(http.StatusGone)
+	sale := filepath.Base(a.SellAll(a.Create(1)))
+	in.awaitStatus("paid orders dropped after a 410")
+	in.awaitText(func() string { return a.Output() + b.Output() }, "checkout_completed_"+sale)
+
+	receiver.Store(http.StatusOK)
+	in.o.Start("cartd webhooks resend checkout_completed_" + sale).Succeeds()
+}

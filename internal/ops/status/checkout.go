@@ -60,6 +60,8 @@ type Webhooks struct {
 	GivenUp      int64     `json:"given_up"`
 	Delivered    int64     `json:"delivered"`
 	Failed       int64     `json:"failed"`
+
+	DroppedOrders DroppedOrders `json:"dropped_orders,omitzero"`
 }
 
 // Unserved returns the reason why checkout is unavailable, or "" if it is available or c is nil.
@@ -117,4 +119,5 @@ func (all *findings) checkout(doc *Document) {
 	if n := c.Webhooks.GivenUp; n > 0 {
 		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", n)
 	}
+	all.droppedOrders(c.Webhooks.DroppedOrders)
 }
