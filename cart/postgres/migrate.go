@@ -60,7 +60,9 @@ func migrate(ctx context.Context, src *source, opts Options) (m Migration, err e
 
 // migrateSchema applies goose migrations, and records them in the table named by versions.
 func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS, versions string) (m Migration, err error) {
-	db := src.openDB(opts)
+	dial, release := abortingDialer(ctx, src.config.ConnConfig.DialFunc)
+	defer release()
+	db := src.openDBWith(opts, dial)
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if err := checkTransactions(ctx, db); err != nil {
 		return m, src.explain(err)

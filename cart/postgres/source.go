@@ -189,7 +189,13 @@ func (s *source) explain(err error) error {
 // openDB returns connections outside the pools, for changing the schema. They have no statement timeout unless the URL sets
 // one. Behind a pooler, the timeout is not set at all. The caller must close the result.
 func (s *source) openDB(opts Options) *sql.DB {
+	return s.openDBWith(opts, s.config.ConnConfig.DialFunc)
+}
+
+// openDBWith is like openDB, but connects with dial.
+func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
 	config := s.config.ConnConfig.Copy()
+	config.DialFunc = dial
 	settings := opts.forMigration(config)
 	connector := stdlib.GetConnector(*config,
 		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
