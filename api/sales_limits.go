@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
-	"slices"
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -85,12 +84,7 @@ func (s *Server) limitsQueryOf(r *http.Request) (limitsQuery, error) {
 
 // limitedSKUs returns a page of the limited SKUs of the products file, and the cursor of the next page, if any.
 func (s *Server) limitedSKUs(after string, limit int) (skus []string, cursor *string) {
-	for sku := range s.service.Prices().SalesLimits() {
-		if sku > after {
-			skus = append(skus, sku)
-		}
-	}
-	slices.Sort(skus)
+	skus = s.service.Prices().LimitedSKUs(after, limit+1)
 	if len(skus) <= limit {
 		return skus, nil
 	}

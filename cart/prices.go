@@ -77,6 +77,11 @@ func (p Prices) Supply(currency, sku string) rules.Supply { return p.catalogs.Su
 // SalesLimits iterates over the sales limits of the products file; see [rules.Catalogue.SalesLimits].
 func (p Prices) SalesLimits() iter.Seq2[string, int64] { return p.catalogs.File.SalesLimits() }
 
+// LimitedSKUs returns a page of the products file's limited SKUs; see [rules.Catalogue.LimitedSKUs].
+func (p Prices) LimitedSKUs(after string, n int) []string {
+	return p.catalogs.File.LimitedSKUs(after, n)
+}
+
 // Pending reports whether [Prices.Check] has noted items that the shop has not been asked for.
 func (p Prices) Pending() bool { return p.live.pending() }
 

@@ -11,6 +11,7 @@ type Catalogue struct {
 	table            priceTable
 	prices, products int
 	salesLimits      map[string]int64 // by canonical SKU, with or without a price
+	limited          *sortedSKUs      // nil if salesLimits is
 }
 
 // Sale is a temporary price of a product. Its bounds have a resolution of one second.

@@ -8,6 +8,7 @@ import (
 // LimitSales gives a SKU a sales limit, which applies in all currencies and needs no price. The lowest limit of a SKU wins.
 func (c *Catalogue) LimitSales(sku string, limit int64) {
 	c.salesLimits = withLowest(c.salesLimits, CanonicalSKU(sku), min(max(limit, 0), maxSalesLimit))
+	c.limited = new(sortedSKUs)
 }
 
 // SalesLimit returns the sales limit of a SKU, if it has one. c may be nil.
