@@ -72,6 +72,17 @@ func (n node) purchase(o ledgertest.Offer) (total cost) {
 	return total
 }
 
+// findObstacles makes the ledger calls with which a request for obstacles finds a cart's pending payment.
+func (n node) findObstacles(paying ledgertest.Offer) {
+	n.Helper()
+	cart := paying.Row.Cart
+	_, err := n.l.BeingPaid(n.Context(), []rules.ID{cart}, paying.Sale.Now)
+	n.Check(err)
+	rows, err := n.l.List(n.Context(), checkout.Query{Cart: cart, PaymentState: checkout.PaymentPending, Limit: 10})
+	n.Check(err)
+	n.Equal("pending checkouts", len(rows), 1)
+}
+
 func TestCostOfAPurchase(t *testing.T) {
 	n := open(t, startServer(t).URL, Options{Tracer: costTracer{}, Timeout: time.Minute})
 	for holds, want := range map[int]cost{0: {9, 45}, 1: {11, 63}, 1000: {11, 63}} {
@@ -79,7 +90,8 @@ func TestCostOfAPurchase(t *testing.T) {
 	}
 }
 
-// A launch can fill the tables long before they are analyzed again. A sale's cached plans must not scan them.
+// A launch can fill the tables long before they are analyzed again. The cached plans of a sale, and of a request for
+// obstacles, must not scan them.
 func TestPlansSurviveGrowth(t *testing.T) {
 	server := startServer(t, "autovacuum=off", "shared_preload_libraries=pg_stat_statements")
 	for name, analyzedSales := range map[string]int{"unanalyzed": -1, "empty": 0, "one": 1, "few": 20} {
@@ -94,7 +106,9 @@ func TestPlansSurviveGrowth(t *testing.T) {
 			}
 			work := func() {
 				n.purchase(offerWithHolds(1))
-				n.FailPayment(n.Reserve(offerWithHolds(1)), 1)
+				paying := n.Reserve(offerWithHolds(1))
+				n.findObstacles(paying)
+				n.FailPayment(paying, 1)
 			}
 			for range 6 {
 				work()

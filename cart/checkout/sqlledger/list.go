@@ -52,10 +52,36 @@ func (l *Ledger) candidates(ctx context.Context, q checkout.Query) (_ []checkout
 	case q.Email != "":
 		return l.emailCandidates(ctx, q.Email)
 	case q.PaymentState == checkout.PaymentPending:
-		rows, err := l.run(ctx, Args{"limit": int64(maxCandidates)}, "SELECT DISTINCT checkout FROM cartd_ledger_reservations LIMIT @limit")
+		args, statement := pendingStatement(q)
+		rows, err := l.run(ctx, args, statement)
 		return asIDs[checkout.ID](rows), len(rows) < maxCandidates, err
 	}
 	return nil, false, nil
+}
+
+// pendingStatement returns a statement that yields the checkouts that may have a pending payment and match q. If q has an
+// indexed filter, it starts from that, so that it does not read the reservations of the whole shop.
+func pendingStatement(q checkout.Query) (Args, string) {
+	const reserved = "(SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = cartd_ledger_checkouts.id) > 0"
+	args := Args{"cart": q.Cart[:], "customer": q.Customer, "order": q.OrderID, "limit": int64(maxCandidates)}
+	if filters := indexedFilters(q); filters != "" {
+		return args, "SELECT id FROM cartd_ledger_checkouts WHERE " + reserved + filters + " LIMIT @limit"
+	}
+	return args, "SELECT DISTINCT checkout FROM cartd_ledger_reservations LIMIT @limit"
+}
+
+// indexedFilters returns the conditions for q's @cart, @customer and @order, each with a leading AND.
+func indexedFilters(q checkout.Query) (where string) {
+	if q.Cart != (rules.ID{}) {
+		where += " AND cart = @cart"
+	}
+	if q.Customer != "" {
+		where += " AND customer = @customer"
+	}
+	if q.OrderID != "" {
+		where += " AND order_id = @order"
+	}
+	return where
 }
 
 // listStatement returns the statement for q. If there are candidates, it reads no other checkouts.
@@ -66,15 +92,7 @@ func listStatement(q checkout.Query, candidates ...checkout.ID) (Args, string) {
 		args["ids"] = list(candidates)
 		where += " AND id IN @ids"
 	}
-	if q.Cart != (rules.ID{}) {
-		where += " AND cart = @cart"
-	}
-	if q.Customer != "" {
-		where += " AND customer = @customer"
-	}
-	if q.OrderID != "" {
-		where += " AND order_id = @order"
-	}
+	where += indexedFilters(q)
 	selective := where != ""
 	if q.State != "" {
 		where += " AND state = @state"

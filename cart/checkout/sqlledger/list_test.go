@@ -50,3 +50,26 @@ func TestListByReference(t *testing.T) {
 		s.wantReference("pi_second")
 	})
 }
+
+func TestListPendingPaymentsWithAFilter(t *testing.T) {
+	onBoth(t, func(t *testing.T, one, _ func(*testing.T) shop) {
+		s := one(t)
+		ann := s.Reserve(ledgertest.Fresh("ann")).Row
+		s.Reserve(ledgertest.Fresh("bob"))
+		s.Open(ledgertest.Fresh("ann"))
+		sold := s.Buy(ledgertest.Fresh("ann")).Row
+		pending := func(q checkout.Query) (ids []checkout.ID) {
+			q.PaymentState, q.Limit = checkout.PaymentPending, 10
+			rows, err := s.l.List(s.Context(), q)
+			s.Check(err)
+			for _, row := range rows {
+				ids = append(ids, row.ID)
+			}
+			return ids
+		}
+		s.Equal("of the shop", len(pending(checkout.Query{})), 2)
+		s.Equal("of a cart", pending(checkout.Query{Cart: ann.Cart}), []checkout.ID{ann.ID})
+		s.Equal("of a customer", pending(checkout.Query{Customer: "ann"}), []checkout.ID{ann.ID})
+		s.Equal("of a sold cart", len(pending(checkout.Query{Cart: sold.Cart})), 0)
+	})
+}
