@@ -137,7 +137,7 @@ func figures(t *testing.T) []figure {
 }
 
 // noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
-var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s"}
+var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s"}
 
 var (
 	quantity    = regexp.MustCompile(`\b(\d+|an?|each|every|first) (ms|s|second|minute|h|hour|day|KiB|MiB)s?\b`)
