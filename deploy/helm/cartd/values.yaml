@@ -65,6 +65,7 @@ persistence:
   storageClass: "" # empty for the cluster's default
 
 # What to do with a pod that would make the spread uneven: DoNotSchedule or ScheduleAnyway.
+# DoNotSchedule can leave a restarted pod pending; see "Zones" in docs/kubernetes.md.
 spread:
   hosts: DoNotSchedule
   zones: ScheduleAnyway
