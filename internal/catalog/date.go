@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -83,6 +84,12 @@ func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 	}
 	return begins, ends
 }
+
+// midnight matches the end of a date whose time is midnight without an offset. A spreadsheet saves that time as 0:00.
+var midnight = regexp.MustCompile(`[ T]0?0:00(:00(\.0+)?)?$`)
+
+// withoutMidnight makes a date at midnight denote the whole day. Other text is unchanged.
+func withoutMidnight(text string) string { return midnight.ReplaceAllString(text, "") }
 
 // isUnixTime reports whether text is a number of seconds since 1970, as WordPress stores the dates of a sale.
 func isUnixTime(text string) bool { return len(text) == 10 && !strings.ContainsFunc(text, notDigit) }

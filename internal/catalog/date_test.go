@@ -48,3 +48,34 @@ func TestOrderOfDayAndMonthInMagento(t *testing.T) {
 	// The dates of sales are better evidence.
 	wantProducts(t, file+"10/22/29\nC,simple,1,c,9,7,31/12/30,\n", inEuros, "A|7.00 EUR|a; B|9.00 EUR|b; C|7.00 EUR|c", "")
 }
+
+func TestSaleThatEndsAtMidnight(t *testing.T) {
+	const (
+		export  = "sku,attribute_set_code,product_type,price,special_price,special_price_to_date\nA,Default,simple,9,7,"
+		trimmed = "sku,price,special_price,special_price_to_date\nA,9,7,"
+		sheet   = "sku,price,sale_price,sale_until\nA,9,7,"
+	)
+	for _, c := range []struct{ file, mapping, ends string }{
+		{file: export + "2030-06-15 00:00:00", ends: "2030-06-16T00:00:00Z"},
+		{file: export + "6/15/2030 0:00", ends: "2030-06-16T00:00:00Z"},
+		{file: trimmed + "2030-06-15T00:00:00", ends: "2030-06-16T00:00:00Z"},
+		{file: sheet + "2030-06-15 00:00:00", mapping: "system=magento", ends: "2030-06-16T00:00:00Z"},
+
+		{file: export + "2030-06-15", ends: "2030-06-16T00:00:00Z"},
+		{file: export + "2030-06-15 10:00:00", ends: "2030-06-15T10:00:01Z"},
+		{file: export + "2030-06-15T00:00:00+00:00", ends: "2030-06-15T00:00:01Z"},
+		{file: sheet + "2030-06-15 00:00:00", ends: "2030-06-15T00:00:01Z"},
+		{file: trimmed + "2030-06-15 00:00:00", mapping: "system=table", ends: "2030-06-15T00:00:01Z"},
+	} {
+		rep := read(t, c.file+"\n", mapped(t, c.mapping))
+		if err := rep.Err(); err != nil {
+			t.Fatal(err)
+		}
+		ends := must(time.Parse(time.RFC3339, c.ends))
+		for at, want := range map[time.Time]int64{ends.Add(-time.Second): 700, ends: 900} {
+			if d, _ := rep.Catalogue.Find("A", "EUR", at); d.UnitPrice.Amount != want {
+				t.Errorf("%+v: got %d at %v, want %d", c, d.UnitPrice.Amount, at, want)
+			}
+		}
+	}
+}

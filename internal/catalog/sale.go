@@ -33,11 +33,24 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	}
 	sale := &rules.Sale{Amount: amount}
 	sale.From, _ = r.readDate(first, trim(from))
+	if last == saleUntil && r.layout.hasMagentoSaleEnd(&r.Columns) {
+		until = withoutMidnight(until)
+	}
 	_, sale.Until = r.readDate(last, trim(until))
 	if !sale.Until.IsZero() && !sale.From.Before(sale.Until) {
 		r.warn(last, "the sale is ignored because it ends before it begins; enter a later end date")
 	}
 	return sale
+}
+
+// hasMagentoSaleEnd reports whether the ends of sales come from Magento, which stores a sale's last day with the time
+// 00:00:00 and includes that whole day. Its heading also identifies an export whose other columns were removed.
+func (l *layout) hasMagentoSaleEnd(m *Mapping) bool {
+	unidentified := l.system.name == table.name && m.system == nil
+	if unidentified {
+		return among(l.folded[l.columns[saleUntil]], "specialpricetodate specialtodate")
+	}
+	return l.system == magento
 }
 
 // readPriceAfterSale returns the amount that applies once the sale has ended. That is the listed price, unless the price
