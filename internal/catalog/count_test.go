@@ -168,3 +168,11 @@ func TestOtherCountsUnderInStockStillLimit(t *testing.T) {
 		wantQuantities(t, withColumn("In stock", "3", cell), withStock, "A at most 3", "is not sold")
 	}
 }
+
+func TestLowerBoundInAssignedStockSetsNoLimit(t *testing.T) {
+	for _, heading := range []string{"In stock", "Availability", "Lager"} {
+		o := mapped(t, "stock="+heading)
+		o.Stock = true
+		wantQuantities(t, withColumn(heading, "3", "10+", "0", "<10"), o, "A at most 3; B; C sold out", "only a lower bound")
+	}
+}

@@ -67,6 +67,8 @@ func (r *reader) readStock() *int64 {
 			return new(int64(0))
 		}
 	}
+	// Warnings propose to assign a column to stock, and following that advice must not withdraw products.
+	allowsLowerBound := r.dialect.availableIsStock || r.Columns.has(stock)
 	switch {
 	case untracked:
 		return nil
@@ -74,7 +76,7 @@ func (r *reader) readStock() *int64 {
 		return nil
 	case r.saysYes(backorders):
 		return nil
-	case r.dialect.availableIsStock && lowerBound.MatchString(cell):
+	case allowsLowerBound && lowerBound.MatchString(cell):
 		r.tally(stock, "this is only a lower bound, so it sets no limit; enter the number of units to set one")
 		return nil
 	case !strings.ContainsFunc(cell, isDigit):
