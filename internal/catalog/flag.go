@@ -21,7 +21,7 @@ func (r *reader) saysNo(f field) bool {
 func (r *reader) readFlag(f field) (yes, ok bool) {
 	yes, ok = r.flagIn(f)
 	if !ok && r.cell(f) != "" {
-		r.warn(f, "unknown value, so it is ignored; use yes or no, or rename the column")
+		r.tallyValue(f, r.cell(f), "unknown value, so it is ignored; use yes or no, or rename the column")
 	}
 	return yes, ok
 }

@@ -69,7 +69,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 		known.revised = false
 		r := &reader{
 			Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting,
-			salesLimits: make(map[string]firstLimit),
+			salesLimits: make(map[string]firstLimit), listedWarnings: make(map[warningKind]int),
 		}
 		err := r.read(io.NewSectionReader(file, 0, size))
 		if r.dialect == o.dialect { // otherwise the pass has ended early
@@ -147,6 +147,8 @@ type reader struct {
 	group     string         // the name of the latest product, to which following rows may belong
 	notes     []Message
 	tallies   []tally
+
+	listedWarnings map[warningKind]int
 
 	skipped     []Message // about products that are not sold because of a mistake
 	moreSkipped int

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxMessages = 20  // faults that are listed individually, and likewise warnings
+	maxMessages = 20  // faults that are listed individually, and likewise warnings of one kind
 	maxNotes    = 100 // warnings about the file as a whole, which do not count toward maxMessages
 	maxSamples  = 5
 	maxShown    = 80 // maximum characters of a value quoted in a message
@@ -152,11 +152,18 @@ func (rep *Report) lines(messages []Message, more int) (lines []string) {
 
 // fault records an error that makes the file unusable. f is the affected field of the current row, or none.
 func (r *reader) fault(f field, format string, args ...any) {
-	r.addMessage(&r.report.Faults, &r.report.MoreFaults, f, format, args...)
+	rep := r.report
+	// The first fault in a column is always listed, so that faults in another cannot hide it.
+	sameColumn := func(m Message) bool { return f == none || m.Column == r.layout.headings[f] }
+	if len(rep.Faults) >= maxMessages && slices.ContainsFunc(rep.Faults, sameColumn) {
+		rep.MoreFaults++
+		return
+	}
+	rep.Faults = append(rep.Faults, r.message(f, fmt.Sprintf(format, args...)))
 }
 
 func (r *reader) warn(f field, format string, args ...any) {
-	r.addMessage(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
+	r.addWarning(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
 }
 
 // skip reports a mistake that keeps only the current row's product from being sold. With MinorUnits it is a fault, because
@@ -168,7 +175,7 @@ func (r *reader) skip(f field, format string, args ...any) {
 	if r.MinorUnits {
 		r.fault(f, format, args...)
 	} else {
-		r.addMessage(&r.skipped, &r.moreSkipped, f, format, args...)
+		r.addWarning(&r.skipped, &r.moreSkipped, f, format, args...)
 	}
 }
 
@@ -207,7 +214,25 @@ func (r *reader) tally(f field, text string) {
 			return
 		}
 	}
-	r.tallies = append(r.tallies, tally{Message: Message{r.row, r.line, r.layout.headings[f], shortened(r.cells[f]), text}})
+	r.tallies = append(r.tallies, tally{Message: r.message(f, text)})
+}
+
+// tallyValue is like tally, but lists the first row of each distinct value, because one value may be harmless and the
+// next may not. Case does not distinguish values.
+func (r *reader) tallyValue(f field, value, text string) {
+	m := Message{r.row, r.line, r.layout.headings[f], shortened(value), text}
+	for i := range r.tallies {
+		t := &r.tallies[i]
+		if t.Text == text && t.Column == m.Column && strings.EqualFold(t.Value, m.Value) {
+			t.more++
+			return
+		}
+	}
+	if !r.takeSlot(f, text) {
+		r.report.MoreWarnings++
+		return
+	}
+	r.tallies = append(r.tallies, tally{Message: m})
 }
 
 // collectWarnings puts the notes and tallies before the report's other warnings.
@@ -231,14 +256,34 @@ func (r *reader) suspect(f field, format string, args ...any) {
 	}
 }
 
-func (r *reader) addMessage(messages *[]Message, more *int, f field, format string, args ...any) {
-	// The first message about a column is always listed, so that messages about another cannot hide it.
-	sameColumn := func(m Message) bool { return f == none || m.Column == r.layout.headings[f] }
-	if len(*messages) >= maxMessages && slices.ContainsFunc(*messages, sameColumn) {
+func (r *reader) addWarning(messages *[]Message, more *int, f field, format string, args ...any) {
+	if !r.takeSlot(f, format) {
 		*more++
 		return
 	}
-	*messages = append(*messages, Message{r.row, r.line, r.layout.headings[f], shortened(r.cells[f]), fmt.Sprintf(format, args...)})
+	*messages = append(*messages, r.message(f, fmt.Sprintf(format, args...)))
+}
+
+// warningKind identifies the warnings that have the same cause.
+type warningKind struct {
+	field  field
+	format string
+}
+
+// takeSlot reports whether another warning of a kind may be listed, and counts it if so. Each kind has its own limit, so
+// that no kind hides another.
+func (r *reader) takeSlot(f field, format string) bool {
+	k := warningKind{f, format}
+	if r.listedWarnings[k] == maxMessages {
+		return false
+	}
+	r.listedWarnings[k]++
+	return true
+}
+
+// message returns a message about field f of the current row.
+func (r *reader) message(f field, text string) Message {
+	return Message{r.row, r.line, r.layout.headings[f], shortened(r.cells[f]), text}
 }
 
 func shortened(value string) string {

@@ -98,7 +98,7 @@ func TestEachColumnIsNamedAmongManyWarnings(t *testing.T) {
 		file += fmt.Sprintf("%d,a,1,new,\n", i)
 	}
 	warnings := strings.Join(read(t, file+"Z,z,1,,gone\n", withStock).WarningLines(), "\n")
-	if !strings.Contains(warnings, `column "availability", value "gone"`) || !strings.Contains(warnings, "and 20 more") {
+	if !strings.Contains(warnings, `column "availability", value "gone"`) || !strings.Contains(warnings, "(and 39 more like this)") {
 		t.Errorf("got the warnings %s", warnings)
 	}
 }

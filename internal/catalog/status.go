@@ -45,7 +45,7 @@ func (r *reader) withdrawn() bool {
 			r.noteWithdrawal(f)
 			return true
 		default:
-			r.warn(f, "unknown status, so it does not stop the product from being sold; use active, draft or archived, or rename the column")
+			r.tallyValue(f, r.cell(f), "unknown status, so it does not stop the product from being sold; use active, draft or archived, or rename the column")
 		}
 	}
 	return false
