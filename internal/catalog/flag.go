@@ -55,6 +55,11 @@ func flagOf(cell string) (yes, ok bool) {
 	if yes, ok := yesOrNo(cell); ok {
 		return yes, true
 	}
+	return availabilityOf(cell)
+}
+
+// availabilityOf parses a word for availability, such as "sold out".
+func availabilityOf(cell string) (yes, ok bool) {
 	switch fold(cell) {
 	case "instock", "unlimited", "available", "limitedavailability", "preorder", "backorder", "onbackorder":
 		return true, true

@@ -159,14 +159,15 @@ type reader struct {
 	typeColumns     []typeColumn
 	withdrawals     [fields]withdrawal
 
-	lastSources   [4]string // from which readCurrency determined lastCurrency
-	lastCurrency  string
-	highest       rules.Money // highest price in a currency that has a minor unit
-	counting      bool        // this pass only counts prices
-	prices        int         // prices seen so far, valid or not
-	hasVariations bool        // a row is a variation of a WooCommerce product
-	underived     bool        // a product has no SKU, but one could be derived
-	full          bool        // the file has more than MaxPrices prices
+	lastSources    [4]string // from which readCurrency determined lastCurrency
+	lastCurrency   string
+	highest        rules.Money // highest price in a currency that has a minor unit
+	counting       bool        // this pass only counts prices
+	prices         int         // prices seen so far, valid or not
+	hasVariations  bool        // a row is a variation of a WooCommerce product
+	statusHasStock bool        // a row's status is a word for availability
+	underived      bool        // a product has no SKU, but one could be derived
+	full           bool        // the file has more than MaxPrices prices
 }
 
 // setRow makes record the current row. It is used until the next call.
@@ -266,7 +267,7 @@ func (r *reader) finish() {
 		r.note("the column %q marks products as variable, but the file has no variations, so they are not sold; export the variations too",
 			shortened(r.layout.headings[kind]))
 	}
-	if r.Stock && rep.Prices > 0 && !r.layout.hasStock() {
+	if r.Stock && rep.Prices > 0 && !r.layout.hasStock() && !r.statusHasStock {
 		r.warn(none, `the file has no column for stock, availability or quantity rules, so no quantity is limited; add a "stock" column`)
 	}
 	if m := r.highest; r.MinorUnits && m.Amount > 0 && m.Amount <= cheap {

@@ -44,6 +44,8 @@ func (r *reader) withdrawn() bool {
 			f == visible && among(word, "hidden unavailable"):
 			r.noteWithdrawal(f)
 			return true
+		case f == status && isAvailability(word):
+			r.noteStockStatus(word)
 		default:
 			r.tallyValue(f, r.cell(f), "unknown status, so it does not stop the product from being sold; use active, draft or archived, or rename the column")
 		}

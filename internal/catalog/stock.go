@@ -16,6 +16,7 @@ func (l *layout) hasStock() bool {
 // readQuantities returns the quantity rule of the current row's item.
 func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	q.SalesLimit = r.readSalesLimit()
+	soldOut := r.isSoldOutByStatus(it)
 	if !r.Stock {
 		if yes, ok := r.flagIn(available); ok && !yes {
 			r.tally(available, "the product is marked as unavailable, but is sold because stock is ignored; set --products-stock to apply it")
@@ -30,7 +31,7 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	if it.stock != nil {
 		limit(*it.stock)
 	}
-	if r.saysNo(available) {
+	if r.saysNo(available) || soldOut {
 		limit(0)
 	}
 	if it.soldSingly {

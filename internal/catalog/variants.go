@@ -20,7 +20,8 @@ type item struct {
 	withdrawn         bool
 	stock             *int64 // nil if it is unlimited
 	soldSingly        bool
-	unreadable        bool // a count is unreadable, so the product is not sold
+	soldOutStatus     string // the status, if it says that the product is sold out
+	unreadable        bool   // a count is unreadable, so the product is not sold
 
 	product  *parent // set only for a variantRow
 	ownPrice bool    // the variantRow has a price that differs from its product's
@@ -30,6 +31,7 @@ type item struct {
 type parent struct {
 	title, image          string
 	withdrawn, soldSingly bool
+	soldOutStatus         string
 	stock                 *int64
 	*lead                 // set only for a leadRow
 }
@@ -144,10 +146,13 @@ func (r *reader) groupByTitle(it *item) {
 		it.title = cmp.Or(r.cell(title), of.title)
 		it.image = cmp.Or(of.image, it.image)
 		it.withdrawn = it.withdrawn || of.withdrawn
+		r.inheritStockStatus(it, of)
 		return
 	}
 	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
-		it.withdrawn = r.parentOf(name).withdrawn
+		of := r.parentOf(name)
+		it.withdrawn = of.withdrawn
+		r.inheritStockStatus(it, of)
 	}
 	r.setParent(name, it.asParent())
 }
@@ -171,6 +176,7 @@ func (r *reader) groupByReference(it *item, role role) bool {
 	it.image = cmp.Or(it.image, of.image)
 	it.withdrawn = it.withdrawn || of.withdrawn
 	it.soldSingly = it.soldSingly || of.soldSingly
+	r.inheritStockStatus(it, of)
 	if r.sharesStock() {
 		it.stock = of.stock
 	}
@@ -224,6 +230,7 @@ func (r *reader) inheritCells(it *item) {
 	it.title = of.title
 	it.image = cmp.Or(it.image, of.image)
 	it.withdrawn = of.withdrawn
+	r.inheritStockStatus(it, of)
 	if r.cell(sku) == "" && !it.ownPrice {
 		it.sku = of.sku
 	}
@@ -247,7 +254,9 @@ func (r *reader) follow(f followers) {
 }
 
 func (it *item) asParent() *parent {
-	return &parent{title: it.title, image: it.image, withdrawn: it.withdrawn, soldSingly: it.soldSingly, stock: it.stock}
+	return &parent{
+		title: it.title, image: it.image, withdrawn: it.withdrawn, soldSingly: it.soldSingly, soldOutStatus: it.soldOutStatus, stock: it.stock,
+	}
 }
 
 func (r *reader) setParent(name string, p *parent) {
