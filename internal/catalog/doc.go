@@ -2,7 +2,7 @@
 //
 // [Read] parses the file as delimited text (table.go), a workbook (workbook.go), JSON (json.go) or an XML feed
 // (feed.go). The headings identify the exporting system (system.go), whose description and the user's [Mapping]
-// determine the meaning of each column (layout.go). Missing and doubtful columns are reported (header.go).
+// determine the meaning of each column (layout.go). Missing, doubtful and ignored columns are reported (header.go, ignored.go).
 // If the headings are too few to identify the system, the types of the rows may do so (dialect.go).
 //
 // Rows that are not products are skipped (nonproduct.go). Each other row is completed from the rows that it belongs to

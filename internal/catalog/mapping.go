@@ -107,6 +107,22 @@ func (m *Mapping) has(f field) bool {
 	return slices.ContainsFunc(m.columns, func(c mappedColumn) bool { return c.field == f })
 }
 
+// without returns a mapping whose text omits the assignment of f, so that flagWith can assign f again.
+func (m *Mapping) without(f field) *Mapping {
+	keys := mappingKey.FindAllStringSubmatchIndex(m.text, -1)
+	for i, at := range keys {
+		if !strings.EqualFold(m.text[at[2]:at[3]], fieldKeys[f]) {
+			continue
+		}
+		rest := ""
+		if i+1 < len(keys) {
+			rest = m.text[keys[i+1][0]:]
+		}
+		return &Mapping{text: strings.TrimLeft(m.text[:at[0]]+rest, ", ")}
+	}
+	return m
+}
+
 // flagWith returns the flag that extends m by the given assignments, ready to be pasted into a shell.
 func (m *Mapping) flagWith(assignments ...string) string {
 	if m.text != "" {

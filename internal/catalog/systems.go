@@ -24,7 +24,7 @@ var bigCommerce = &system{
 		image: "internalimageurlexport imageurlimport productimageurl1",
 		stock: "currentstock currentstocklevel", tracker: "inventorytracking trackinventory",
 	},
-	harmless: regexp.MustCompile(`^retailprice$|^show|^productavailability$`),
+	harmless: regexp.MustCompile(`^retailprice$|^show|^productavailability$|^eventdate`),
 	roles: []kindRole{
 		{"product", leadRow}, {"variant", variantRow}, {"sku", variantRow}, {"image", imageRow}, {"video", otherRow},
 	},
@@ -90,7 +90,7 @@ var google = &system{
 	anchors: "id imagelink",
 	needs:   2,
 
-	harmless: regexp.MustCompile(`^unitpricing|^availabilitydate$|^autopricing`),
+	harmless: regexp.MustCompile(`^unitpricing|^availabilitydate$|^autopricing|^expirationdate$`),
 	strict:   true,
 }
 
@@ -109,7 +109,7 @@ var magento = &system{
 		kind: "producttype type", storeView: "storeviewcode store", children: "configurablevariations", listed: "visibility",
 		created: "createdat",
 	},
-	harmless: regexp.MustCompile(`^map|^useconfig|^outofstockqty$|^bundle|^configurable|^hidefromproductpage$|^giftmessage`),
+	harmless: regexp.MustCompile(`^map|^useconfig|^outofstockqty$|^bundle|^configurable|^hidefromproductpage$|^giftmessage|^isqtydecimal$|^deferredstock`),
 	roles:    []kindRole{{"grouped", otherRow}, {"bundle", otherRow}},
 	bareRows: true,
 	adjust:   adjustMagento,
@@ -202,7 +202,7 @@ var prestaShop = &system{
 		saleFrom: "discountfromyyyymmdd reductionfromyyyymmdd", saleUntil: "discounttoyyyymmdd reductiontoyyyymmdd",
 	},
 	misleads:    "unitprice", // the price of a kilogram or a liter
-	harmless:    regexp.MustCompile(`^unitprice$|^onsale|^visibility$|^showprice|^availableonline|availabledate$|^delete`),
+	harmless:    regexp.MustCompile(`^unitprice$|^onsale|^visibility$|^showprice|^availableonline|availabledate$|^delete|^advancedstock|^dependsonstock$|^expirationdate$`),
 	imageBreaks: []string{","},
 }
 
@@ -228,7 +228,7 @@ var square = &system{
 	needs:   2,
 
 	headings:    headings{id: "token", visible: "squareonlineitemvisibility", sellable: "sellable"},
-	harmless:    regexp.MustCompile(`enabled$|^enabled|^stockalert|^modifierset|^tax`),
+	harmless:    regexp.MustCompile(`enabled$|^enabled|^stockalert|^modifierset|^tax|^newquantity`),
 	sold:        "hidden unindexed",
 	untracked:   "no",
 	soleOptions: []string{"Regular"},
@@ -377,7 +377,8 @@ var wooCommerceTranslated = &system{
 			"permitirreservasdeproductosagotados abilitagliordiniarretrati nabestellingentoestaan sãopermitidasencomendas",
 		soldSingly: "nureinzelnverkaufen vendreindividuellement vendidoindividualmente vendutosingolarmente wordtindividueelverkocht",
 	},
-	harmless:    regexp.MustCompile(`^sichtbarkeit|^visibili|^steuerstatus$|^btwstatus$|imposto$|att?ribut`),
+	harmless: regexp.MustCompile(`^sichtbarkeit|^visibili|^steuerstatus$|^btwstatus$|imposto$|att?ribut|` +
+		`gering|niedrig|faible|baj[oa]|bass[oa]|^lage[^r]|baix[oa]|téléchargement|descarga`), // low stock, and limits on downloads
 	roles:       wooCommerce.roles,
 	grouping:    byReference,
 	zeroSale:    zeroIsFree,

@@ -1,0 +1,137 @@
+package catalog
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+)
+
+// These patterns match the words of a heading.
+var (
+	// decisive matches headings that may affect what a product costs, or whether it is for sale.
+	decisive = regexp.MustCompile(`pric(e|ing)|discount|surcharge|promo|rebate|reduction|clearance|` +
+		`visib|hidden|status|publi[sc]|draft|availab|sellable|sal(e)?able|purchase?able|archiv|discontinued|deleted|` +
+		`\b(sale|special|offer|(in)?active|enabled|disabled|online|live|hide|sold out|out of stock|variants)\b|` +
+		`preis|rabatt|angebot|sichtbar|veröffentlicht|verfügbar|\b(in)?aktiv\b|prix|tarif\b|remise|publié|\bactif|statut|` +
+		`precio|descuento|oferta|\bactivo|prezzo|sconto|offerta|prijs|korting|preço|desconto|disponib|цена|` +
+		`publik|\b(actief|attivo|ativo|cena|pris|listed|unlisted|retired|withdrawn)\b|^(show|display|sell|selling|off)$|^(show|display|sell) (in|on)\b`)
+	// informative matches headings that the other patterns would mistake, such as those of prices that no shopper pays.
+	informative = regexp.MustCompile(`compare|strikethrough|wholesale|supplier|vendor|einkauf|publisher|publication|` +
+		`\b(cost|msrp|rrp|uvp|purchase price|tax (status|code)|hs code|url|bar code|zip|postal|country|published at)\b`)
+)
+
+// guess is a field that a heading probably means. Like those of likely, it is proposed but never applied.
+type guess struct {
+	field   field
+	pattern *regexp.Regexp // matches the words of the heading
+}
+
+// quantityGuesses lists the guesses about stock and limits, the most specific first.
+var quantityGuesses = []guess{
+	{backorders, regexp.MustCompile(`\bback ?order(s|able)?\b`)},
+	{managed, regexp.MustCompile(`\b(track|manage) (stock|inventory|quantity|qty)\b`)},
+	{available, regexp.MustCompile(`\b(stock|inventory) status\b|\bavailability$|^(is |currently )?available$|^(verfügbar(keit)?|lieferbar)$`)},
+	{quantityStep, regexp.MustCompile(`\b(qty|quantity|order) (step|increment|multiple)s?\b|\b(step|increment) (qty|quantity)\b|\bmultiples of\b`)},
+	{minQuantity, regexp.MustCompile(`\bmoq\b|^min(imum)?$|\bmin(imum|imal)?\b.*\b(qty|quantity|order|purchase|units)\b|` +
+		`\b(qty|quantity|order) min(imum)?\b|mindest\w*menge`)},
+	{salesLimit, regexp.MustCompile(`\b(total|overall|lifetime) limit\b|\blimit (in )?total\b|\bmax(imum)? (sales|sold)\b`)},
+	{maxQuantity, regexp.MustCompile(`^max(imum)?$|\bmax(imum)?\b.*\b(qty|quantity|order|purchase|units)\b|\b(qty|quantity|order) max(imum)?\b|` +
+		`\b(max(imum)?|limit) per\b|\b(order|purchase|cart|customer|qty|quantity) limit\b|(höchst|maximal)\w*menge`)},
+	{salesLimit, regexp.MustCompile(`limit(s|ed|e)?\b|límite|\b(edition size|sales cap|quota|allocation|kontingent)\b`)},
+	{stock, regexp.MustCompile(`\b(in)?stocks?(level|count)?\b|inventory|qty|quantit|\bon ?hand\b|^(units|remaining)$|` +
+		`\b(units|items|pieces|pcs|number) (left|remaining|available)\b|\bavailable (units|items|pieces|pcs)\b|` +
+		`bestand\b|\b(lager|(lager)?menge|anzahl)\b|cantidad|existencias|inventario|giacenza|voorraad|estoque`)}, //nolint:misspell // Spanish
+}
+
+// These patterns match the words of headings that quantityGuesses would mistake.
+var (
+	// otherQuantity matches reorder levels, identifiers, pack sizes, and the properties of stock or of a product.
+	otherQuantity = regexp.MustCompile(`\b(low|alert|threshold|notify|reorder|safety|sold (qty|quantity)|(qty|quantity) sold)\b|` +
+		`\b(min|max)(imum)? stock\b|meldebestand|mindestbestand|\b(stock|inventory) (item )?(code|no|nr|number|id|keeping)\b|` +
+		`\b(pack|package|box|case|carton|pallet)\b|download|` +
+		`\b(location|bin|photo|image|url|text|label|email|date|time|updated|value|price|cost|weight|age|speed|load|temperature|warranty)\b`)
+	// negatedStock matches a heading under which "yes" means sold out. No field reads such a column.
+	negatedStock = regexp.MustCompile(`\b(out of|not in|no) stock\b`)
+)
+
+const (
+	saleWords  = `(sales?|special|offer|promo|promotion|discount|deal|campaign|valid|effective|angebot|aktion|gültig)`
+	dateWords  = `(date|time|at|on|price)`
+	startWords = `(from|starts?|begins?|ab|von)`
+	endWords   = `(to|until|till|thru|through|ends?|expires?|expiry|expiration|bis)`
+)
+
+// dateGuesses lists the guesses about the dates of a sale.
+var dateGuesses = []guess{
+	{saleFrom, dateHeading(startWords)},
+	{saleUntil, dateHeading(endWords)},
+	{salePeriod, regexp.MustCompile(`\b` + saleWords + ` (period|dates)$|^validity$`)},
+}
+
+// dateHeading matches a heading that has one of the boundary words, and is either about a sale or about nothing else.
+// So "Valid until" and "End date" match, but "New from date" does not.
+func dateHeading(boundary string) *regexp.Regexp {
+	const before, after = `(` + dateWords + ` )*`, `( ` + dateWords + `)*`
+	return regexp.MustCompile(`\b` + saleWords + `\b.* ` + boundary + `\b|\b` + boundary + ` (of )?` + saleWords + `\b|^` + before + boundary + after + `$`)
+}
+
+// guessField returns the field for stock, limits or a sale's dates that the words of a heading probably mean, or none.
+func (l *layout) guessField(words string) field {
+	if !otherQuantity.MatchString(words) && !negatedStock.MatchString(words) {
+		if f := firstGuess(quantityGuesses, words); f != none {
+			return f
+		}
+	}
+	f := firstGuess(dateGuesses, words)
+	if f == none || !l.mayHaveSales() {
+		return none
+	}
+	return f
+}
+
+func (l *layout) mayHaveSales() bool {
+	return slices.ContainsFunc([]field{salePrice, discount, discountPercent}, l.has) || l.candidate(salePrice) >= 0
+}
+
+func firstGuess(guesses []guess, words string) field {
+	for _, g := range guesses {
+		if g.pattern.MatchString(words) {
+			return g.field
+		}
+	}
+	return none
+}
+
+// warnOfIgnored warns about each unused column that may affect price, availability, stock or limits, except those already
+// mentioned.
+func (r *reader) warnOfIgnored(mentioned []int) {
+	l := &r.layout
+	for i, heading := range l.all {
+		if l.folded[i] == "" || l.uses(i) || slices.Contains(mentioned, i) {
+			continue
+		}
+		if l.system.harmless != nil && l.system.harmless.MatchString(l.folded[i]) {
+			continue
+		}
+		w := words(heading)
+		if f := l.guessField(w); f != none {
+			r.note("the column %q is ignored, but may be the %s; %s, or else add %s to --products-columns",
+				shortened(heading), fieldKeys[f], r.howToApply(f, heading), assignment("ignore", heading))
+		} else if decisive.MatchString(w) && !informative.MatchString(w) {
+			r.note("the column %q is ignored, but may affect price or availability; assign it to a field with --products-columns, or add %s to that flag",
+				shortened(heading), assignment("ignore", heading))
+		}
+	}
+}
+
+// howToApply names the flags that make a heading the column of f.
+func (r *reader) howToApply(f field, heading string) string {
+	flags := r.Columns.without(f).flagWith(assignment(fieldKeys[f], heading))
+	if !r.applies(f) {
+		flags = "--products-stock " + flags
+	}
+	if r.layout.has(f) {
+		return fmt.Sprintf("to apply it instead of %q, use %s", shortened(r.layout.headings[f]), flags)
+	}
+	return "to apply it, use " + flags
+}
