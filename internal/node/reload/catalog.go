@@ -76,6 +76,7 @@ type catalogFile struct {
 
 	checksum atomic.Pointer[string] // of the version in current
 	limits   limitTracker
+	columns  []catalog.Column // of the version in current
 
 	info fs.FileInfo // of the version that was last applied or rejected; nil before the first load
 	err  error       // why that version was rejected, or nil
@@ -167,6 +168,10 @@ func (f *catalogFile) apply(report *catalog.Report) error {
 		}
 		warnings = append(warnings, shrunk)
 	}
+	if change := catalog.ChangedReading(f.columns, report.Columns, &f.Columns); change != "" {
+		warnings = append(warnings, report.File+": "+change)
+	}
+	f.columns = report.Columns
 	for _, warning := range warnings {
 		f.log.Warn("loaded the products file with a warning", "file", report.File, "warning", warning)
 	}

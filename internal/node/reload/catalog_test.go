@@ -108,3 +108,35 @@ func TestCatalogIsReadWhileItSettles(t *testing.T) {
 		})
 	}
 }
+
+func TestChangedReadingIsReported(t *testing.T) {
+	const header, toFlags, toCounts = "sku,price,in_stock\nA,1,1\n", "'stock=in_stock'", "'availability=in_stock'"
+	for _, mapping := range []string{"", "stock=in_stock"} {
+		var log strings.Builder
+		source := CatalogSource{File: filetest.New(t, header+"B,1,2\n"), Stock: true, Currency: "EUR"}
+		if err := source.Columns.Set(mapping); err != nil {
+			t.Fatal(err)
+		}
+		w, err := Catalog(source, new(atomic.Pointer[rules.Catalogue]), slog.New(slog.NewTextHandler(&log, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []struct{ row, advice string }{
+			{row: "B,1,13\n"},
+			{row: "B,6.O0,1\n"}, // rejected
+			{row: "B,1,1\n", advice: toFlags},
+			{row: "B,10,0\n"},
+			{row: "B,1,5\n", advice: toCounts},
+		} {
+			log.Reset()
+			filetest.ReplaceAged(t, source.File, header+step.row, time.Hour)
+			w.Reload()
+			_, warning, warned := strings.Cut(log.String(), "is now read as")
+			want := step.advice != "" && mapping == ""
+			wrongAdvice := warned && !strings.Contains(warning, step.advice)
+			if warned != want || wrongAdvice {
+				t.Errorf("mapping %q, %+v: got the log %q", mapping, step, &log)
+			}
+		}
+	}
+}
