@@ -10,7 +10,8 @@
 // sale (sale.go), texts (text.go) and a quantity rule (stock.go) from counts (count.go), flags (flag.go) and
 // statuses such as "Out of stock" (stock_status.go).
 //
-// Errors, called faults, and warnings go into the [Report]. A mistake that concerns one product only keeps that product
+// Errors, called faults, and warnings go into the [Report], as does a summary of the limits that do not apply
+// (ignored_limits.go). A mistake that concerns one product only keeps that product
 // from being sold. A fault rejects the file, and is for damage (damage.go) and for values that could be misread.
 //
 // Text is streamed, so only the catalog stays in memory. If a later row changes the interpretation of an earlier one,

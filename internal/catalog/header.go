@@ -41,6 +41,7 @@ func (r *reader) useLayout(l layout, first []string) bool {
 				shortened(l.headings[stock]), r.Columns.flagWith(assignment("stock", l.headings[stock])), assignment("availability", l.headings[stock]))
 		}
 		r.warnOfIgnored(r.warnOfStandIns())
+		r.watchLimitColumns()
 		return true
 	}
 	return false

@@ -117,6 +117,7 @@ func (r *reader) warnOfIgnored(mentioned []int) {
 		if f := l.guessField(w); f != none {
 			r.note("the column %q is ignored, but may be the %s; %s, or else add %s to --products-columns",
 				shortened(heading), fieldKeys[f], r.howToApply(f, heading), assignment("ignore", heading))
+			r.watchGuessedColumn(f, i)
 		} else if decisive.MatchString(w) && !informative.MatchString(w) {
 			r.note("the column %q is ignored, but may affect price or availability; assign it to a field with --products-columns, or add %s to that flag",
 				shortened(heading), assignment("ignore", heading))

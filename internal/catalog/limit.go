@@ -12,6 +12,7 @@ func (r *reader) readSalesLimit() *int64 {
 	}
 	if phrase.IsAllowance(r.cell(salesLimit)) {
 		r.tally(salesLimit, "this is not a limit on all sales together, so it is ignored; to limit each cart, use the column max_quantity")
+		r.noteIgnoredLimit(salesLimit)
 		return nil
 	}
 	if !r.Stock {

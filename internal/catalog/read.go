@@ -158,6 +158,7 @@ type reader struct {
 	sheetNotes      xlsx.Notes            // about the current row of a workbook
 	typeColumns     []typeColumn
 	withdrawals     [fields]withdrawal
+	ignored         ignoredLimits
 
 	lastSources    [4]string // from which readCurrency determined lastCurrency
 	lastCurrency   string
@@ -248,6 +249,7 @@ func (r *reader) finish() {
 	rep.Products, rep.Prices = r.catalog.Products(), r.catalog.Len()
 	r.applySalesLimits()
 	rep.Limited = len(r.salesLimits)
+	rep.IgnoredLimits = r.describeIgnoredLimits()
 	if s := r.layout.system; s != nil {
 		rep.Format = s.name
 	}

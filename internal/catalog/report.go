@@ -20,6 +20,9 @@ const (
 type Report struct {
 	Catalogue *rules.Catalogue `json:"-"` // nil if there are faults
 
+	// IgnoredLimits names the columns whose stock or limits do not apply, and the remedy. It is empty if there are none.
+	IgnoredLimits string `json:"-"`
+
 	File         string         `json:"file"`
 	Format       string         `json:"format,omitempty"` // the shop system, or "table"
 	Encoding     string         `json:"encoding,omitempty"`

@@ -20,6 +20,7 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	if !r.Stock {
 		if yes, ok := r.flagIn(available); ok && !yes {
 			r.tally(available, "the product is marked as unavailable, but is sold because stock is ignored; set --products-stock to apply it")
+			r.noteIgnoredLimit(available)
 		}
 		return q
 	}

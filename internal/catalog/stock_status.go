@@ -29,6 +29,7 @@ func (r *reader) isSoldOutByStatus(it *item) bool {
 	}
 	if !r.Stock {
 		r.tallyValue(status, it.soldOutStatus, "the product is out of stock, but is sold because stock is ignored; set --products-stock to apply it")
+		r.noteIgnoredLimit(status)
 		return false
 	}
 	inStock, hasAvailability := r.flagIn(available)

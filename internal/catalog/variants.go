@@ -74,6 +74,7 @@ func (r *reader) processRow() {
 		return
 	}
 	r.noteAvailability()
+	r.noteWatchedLimits()
 	it.stock = r.readStock()
 	it.soldSingly = r.Stock && r.saysYes(soldSingly)
 	if role != leadRow { // its option cells list the values of all variants

@@ -46,11 +46,8 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
-			if source := c.access.catalog.source(); source.File != "" {
-				log := commandLogger(cmd)
-				if _, err := reload.Catalog(source, &shop.products, log); err != nil {
-					return usageError{err}
-				}
+			if err := shop.loadProducts(cmd, c.access.catalog.source()); err != nil {
+				return usageError{err}
 			}
 			if err := c.checkDataDir(); err != nil {
 				return usageError{err}
@@ -98,6 +95,21 @@ func (s *shopCheck) flags(f *pflag.FlagSet) {
 	for _, name := range []string{"offline", "sample-sku", "sample-currency", "sample-options"} {
 		program.NoVariable(f.Lookup(name)) // serve, which shares the environment, would reject the variable
 	}
+}
+
+// loadProducts loads the products file, if there is one, and warns if its limits are ignored.
+func (s *shopCheck) loadProducts(cmd *cobra.Command, source reload.CatalogSource) error {
+	if source.File == "" {
+		return nil
+	}
+	file, err := reload.Catalog(source, &s.products, commandLogger(cmd))
+	if err != nil {
+		return err
+	}
+	if ignored := file.Limits().Ignored; ignored != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", ignored) // scripts may compare the standard output with "ok"
+	}
+	return nil
 }
 
 // run prints one result for each configured endpoint, and returns an error if any of them failed.

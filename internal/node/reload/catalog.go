@@ -175,7 +175,7 @@ func (f *catalogFile) apply(report *catalog.Report) error {
 	for _, warning := range warnings {
 		f.log.Warn("loaded the products file with a warning", "file", report.File, "warning", warning)
 	}
-	f.reviewLimits(f.current.Load(), report.Catalogue)
+	f.reviewLimits(f.current.Load(), report)
 	f.current.Store(report.Catalogue)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/internal/catalog"
 )
 
 // Limits describes the sales limits of the products file that is in use.
@@ -20,6 +21,8 @@ type Limits struct {
 	Lifted string
 	// Removed is like Lifted, for the products that are no longer for sale. A back end or --keep-prices can still sell them.
 	Removed string
+	// Ignored is a warning about stock or limits that are in the file but do not apply. It may be empty.
+	Ignored string
 }
 
 // Limits returns the state of the sales limits. w must come from [Catalog].
@@ -31,9 +34,10 @@ type limitTracker struct {
 	lost    map[string]bool // the SKUs whose limit is no longer in the file; true once they were reported as for sale
 }
 
-// update records that after replaces before, which may be nil. It reports whether that has lifted a limit, and returns the
-// limited SKUs that it has removed.
-func (t *limitTracker) update(before, after *rules.Catalogue) (newlyLifted bool, newlyRemoved []string) {
+// update records that the report's catalog replaces before, which may be nil. It reports whether that has lifted a limit, and
+// returns the limited SKUs that it has removed.
+func (t *limitTracker) update(before *rules.Catalogue, report *catalog.Report) (newlyLifted bool, newlyRemoved []string) {
+	after := report.Catalogue
 	if t.lost == nil {
 		t.lost = make(map[string]bool)
 	}
@@ -62,14 +66,15 @@ func (t *limitTracker) update(before, after *rules.Catalogue) (newlyLifted bool,
 			removed = append(removed, sku)
 		}
 	}
-	t.current.Store(&Limits{Summary: summarizeLimits(after), Lifted: NameSKUs(lifted), Removed: NameSKUs(removed)})
+	t.current.Store(&Limits{Summary: summarizeLimits(after), Lifted: NameSKUs(lifted), Removed: NameSKUs(removed), Ignored: report.IgnoredLimits})
 	return newlyLifted, newlyRemoved
 }
 
 // reviewLimits logs the sales limits that a new version of the file omits. With KeepLimits, it adds those of the removed
-// products to after, which must not be in use yet.
-func (f *catalogFile) reviewLimits(before, after *rules.Catalogue) {
-	lifted, removed := f.limits.update(before, after)
+// products to the report's catalog, which must not be in use yet.
+func (f *catalogFile) reviewLimits(before *rules.Catalogue, report *catalog.Report) {
+	after := report.Catalogue
+	lifted, removed := f.limits.update(before, report)
 	if lifted {
 		f.log.Warn("products have lost their sales limit, and are now sold without one; unless this is intended, restore their sales_limit",
 			"file", f.File, "skus", f.limits.current.Load().Lifted)
