@@ -91,6 +91,10 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 			if c.actsForShopper() {
 				network, who = shopperAddr(r), "this shopper"
 			}
+			viaUntrustedProxy := !c.actsForShopper() && clients.IsUnconfiguredProxy(r, client)
+			if viaUntrustedProxy {
+				s.sharing.foundProxy(client)
+			}
 			left, ok := l.Take(network, time.Now())
 			if 2*left < g.Burst && !c.actsForShopper() { // early, so that the warning can precede the first rejection
 				s.sharing.observe(r, client)
@@ -110,7 +114,7 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 				next.ServeHTTP(w, r)
 				return
 			}
-			if !c.actsForShopper() && clients.IsUnconfiguredProxy(r, client) {
+			if viaUntrustedProxy {
 				s.sharing.found(client)
 			}
 			s.fail(w, r, tooFast.reject(time.Second, who+" exceeded its limit of "+strconv.Itoa(g.Rate)+" requests per second; retry later"))

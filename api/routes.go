@@ -50,6 +50,9 @@ type Options struct {
 	// SharedAddress, if non-nil, is called whenever many shoppers seem to share the limits of one address. It is called
 	// concurrently, and must not block.
 	SharedAddress func(netip.Addr)
+	// UntrustedProxy, if non-nil, is called for each rate-limited request that a private or loopback address has forwarded,
+	// unless Guard.Proxies lists that address. It is called concurrently, and must not block.
+	UntrustedProxy func(netip.Addr)
 	// Streams, if non-nil, is kept up to date with the number of open event streams.
 	Streams *atomic.Int64
 	// Ready reports whether load balancers should send requests to this node. If it is nil, the node is always ready.

@@ -24,16 +24,17 @@ const (
 )
 
 // sharingDetector notices when many shoppers share the limits of one address, which usually means that the address is a
-// proxy that the node was not told about. It sees only requests whose address is near or over a limit, so other requests
-// do not pay for it.
+// proxy that the node was not told about. It counts only requests whose address is near or over a limit, so other
+// requests do not pay for it.
 //
 // A client can forge all of the evidence. The detector therefore only reports, and never changes a limit. A nil detector
 // does nothing.
 type sharingDetector struct {
-	log     *slog.Logger
-	report  func(netip.Addr) // may be nil
-	warning rate.Sometimes
-	seed    maphash.Seed
+	log         *slog.Logger
+	report      func(netip.Addr) // may be nil
+	reportProxy func(netip.Addr) // may be nil
+	warning     rate.Sometimes
+	seed        maphash.Seed
 
 	mu       sync.Mutex
 	suspects map[netip.Addr]*suspect
@@ -48,7 +49,7 @@ type suspect struct {
 
 func newSharingDetector(o Options) *sharingDetector {
 	return &sharingDetector{
-		log: o.Logger, report: o.SharedAddress, warning: rate.Sometimes{Interval: sharingWindow},
+		log: o.Logger, report: o.SharedAddress, reportProxy: o.UntrustedProxy, warning: rate.Sometimes{Interval: sharingWindow},
 		seed: maphash.MakeSeed(), suspects: make(map[netip.Addr]*suspect),
 	}
 }
@@ -77,6 +78,14 @@ func (d *sharingDetector) found(client netip.Addr) {
 				"set --trusted-proxy, --trusted-hops, --client-ip-header or --proxy-protocol; if it is the shoppers' own network, raise --rate-limit",
 				"address", client)
 		})
+	}
+}
+
+// foundProxy reports a local proxy that is not trusted. One forwarded request is enough evidence, so an operator's first
+// test reveals the mistake before shoppers reach the limit.
+func (d *sharingDetector) foundProxy(proxy netip.Addr) {
+	if d != nil && d.reportProxy != nil {
+		d.reportProxy(proxy)
 	}
 }
 

@@ -51,15 +51,16 @@ type Node struct {
 	secrets       atomic.Pointer[webhook.Secrets] // sign webhooks and requests to the shop
 	catalog       atomic.Pointer[rules.Catalogue]
 
-	serving       atomic.Bool  // the fields above are initialized
-	joining       atomic.Bool  // the node is still catching up with its peers
-	refused       atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
-	streams       atomic.Int64 // number of open event streams
-	sharedAddress sharedAddress
-	tracker       status.Tracker
-	losses        metrics.Losses
-	running       context.Context // canceled when Stop begins
-	halt          context.CancelFunc
+	serving        atomic.Bool  // the fields above are initialized
+	joining        atomic.Bool  // the node is still catching up with its peers
+	refused        atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
+	streams        atomic.Int64 // number of open event streams
+	sharedAddress  sharedAddress
+	untrustedProxy sharedAddress
+	tracker        status.Tracker
+	losses         metrics.Losses
+	running        context.Context // canceled when Stop begins
+	halt           context.CancelFunc
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr

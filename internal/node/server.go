@@ -83,6 +83,7 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	c, log := &n.config, n.log
 	o.Guard, o.Streams, o.Logger = c.Public.Guard, &n.streams, log
 	o.SharedAddress = n.sharedAddress.record
+	o.UntrustedProxy = n.untrustedProxy.record
 	o.Metrics = prometheus.WrapRegistererWithPrefix(metrics.HTTPPrefix, n.metrics)
 	if c.Public.Certificate != nil {
 		n.files[status.CertificateFile] = c.Public.Certificate.Watch(log)

@@ -29,6 +29,7 @@ func (n *Node) Status() *status.Document {
 	doc.Pools = n.poolStatus(doc)
 	doc.AwaitingMigration = n.awaitingMigration()
 	doc.SharedAddress = n.sharedAddress.status(doc)
+	doc.UntrustedProxy = n.untrustedProxy.status(doc)
 	doc.Files = make(map[string]status.File, len(n.files))
 	for flag, w := range n.files {
 		doc.Files[flag] = w.Status()

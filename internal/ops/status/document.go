@@ -63,7 +63,8 @@ type Document struct {
 
 	AwaitingMigration []string `json:"awaiting_migration,omitempty"` // features that wait for cartd migrate
 
-	SharedAddress *SharedAddress `json:"shared_address,omitempty"` // nil unless one was seen recently
+	SharedAddress  *SharedAddress `json:"shared_address,omitempty"`  // nil unless one was seen recently
+	UntrustedProxy *SharedAddress `json:"untrusted_proxy,omitempty"` // nil unless one forwarded a request recently
 
 	Carts *Carts `json:"carts,omitempty"` // nil until the store is open
 	Store *Store `json:"store,omitempty"`

@@ -82,6 +82,7 @@ func Judge(doc *Document) []Finding {
 	all.audit(doc)
 	all.clock(doc)
 	all.rejections(doc)
+	all.untrustedProxy(doc)
 	all.sharedAddress(doc)
 	all.files(doc)
 	all.customers(doc)
