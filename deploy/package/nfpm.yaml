@@ -23,6 +23,7 @@ contents:
   - {src: cartload, dst: /usr/bin/cartload}
 
   - {src: systemd/*.service, dst: /usr/lib/systemd/system/}
+  - {src: systemd/*.timer, dst: /usr/lib/systemd/system/}
   - {src: systemd/cartd.sysusers, dst: /usr/lib/sysusers.d/cartd.conf}
   - {dst: /etc/cartd, type: dir}
   # Mode 0600 because the file may contain a password. systemd reads it as root.

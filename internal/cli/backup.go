@@ -18,13 +18,17 @@ import (
 func backupCommand(environ []string) *cobra.Command {
 	var p storeConfig
 	var retired bool
+	var keep int
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up a data directory to a file",
 		Long: "Write a point-in-time copy of the carts in --data-dir to FILE. The node can keep running during the backup.\n" +
 			"The copy is verified before it is renamed to FILE, and an existing file is never overwritten. To back up\n" +
 			"PostgreSQL, use pg_dump or WAL archiving; see docs/backup.md.\n\n" +
-			"The backup also includes the directory's ledger and the customer key.",
+			"The backup also includes the directory's ledger and the customer key. If the node has --customer-key-file, as it does\n" +
+			"after cartd init, give this command the same setting. The node's settings and other key files are not included.\n\n" +
+			"With --keep, FILE is an existing directory. The backup is named after the time in UTC, as in cartd-20260701T030000Z.db.\n" +
+			"Once it is verified, the oldest files with such names are deleted.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -35,9 +39,14 @@ func backupCommand(environ []string) *cobra.Command {
 				return usageError{errors.New("backup supports only --data-dir; back up a PostgreSQL database with pg_dump, see docs/backup.md")}
 			case p.dataDir == "":
 				return usageError{errNoDataDir}
+			case cmd.Flags().Changed("keep") && keep < 1:
+				return usageError{fmt.Errorf("--keep is %d; it must be at least 1", keep)}
 			case sqlite.Retired(p.dataDir) && !retired:
 				return fmt.Errorf("the node in %s has moved to PostgreSQL, so the SQLite store there is out of date; "+
 					"back up the database with pg_dump, see docs/backup.md; to copy the old store anyway, add --retired", p.dataDir)
+			}
+			if keep > 0 {
+				return backupAndPrune(cmd, p, args[0], keep)
 			}
 			return backup(cmd, p, args[0])
 		},
@@ -46,8 +55,26 @@ func backupCommand(environ []string) *cobra.Command {
 	p.urlFiles.databaseFlag(cmd.Flags())
 	p.customerKey.flags(cmd.Flags(), customerKeyFlag, "customer key to include in the backup (default: the node's own, in --data-dir)")
 	cmd.Flags().BoolVar(&retired, "retired", false, "back up the store even though its node has moved to PostgreSQL")
+	cmd.Flags().IntVar(&keep, "keep", 0, "write a dated backup into the directory FILE, and keep only this many there")
 	program.NoVariable(cmd.Flags().Lookup("retired"))
+	program.NoVariable(cmd.Flags().Lookup("keep"))
 	return cmd
+}
+
+// backupAndPrune adds a backup to dir, and then deletes all but keep of them. A failed backup deletes nothing.
+func backupAndPrune(cmd *cobra.Command, p storeConfig, dir string, keep int) error {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return usageError{fmt.Errorf("--keep needs an existing directory, and %s is not one", dir)}
+	}
+	file := restore.DatedFile(dir, time.Now())
+	if err := backup(cmd, p, file); err != nil {
+		return err
+	}
+	deleted, err := restore.Prune(file, keep)
+	for _, name := range deleted {
+		fmt.Fprintln(cmd.OutOrStdout(), "deleted", name)
+	}
+	return err
 }
 
 func backup(cmd *cobra.Command, p storeConfig, file string) error {
