@@ -18,12 +18,15 @@ const defaultSetupDir = "cartd-setup"
 
 func initCommand(environ []string) *cobra.Command {
 	var p setup.Plan
+	var shop shopFlags
 	cmd := &cobra.Command{
 		Use:   "init [DIR]",
 		Short: "Write the secrets and settings for a new node or region",
 		Long: "Write new secrets and a commented settings file to DIR (default " + defaultSetupDir + "), " +
 			"and print the next steps. The files are\n" +
 			"for one node or, with --nodes, for a region. No file is ever overwritten.\n\n" +
+			"With --shop and --url, the setup is complete for a real shop: its origin, endpoints and login, stock and sales limits,\n" +
+			"the back-office page, and the configuration of a proxy for HTTPS. See docs/one-server.md.\n\n" +
 			"A shop that already runs cartd must keep its secrets, or its customers lose their carts. Pass --secrets-from when\n" +
 			"you move from one node to a region, or add a region.",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
@@ -36,6 +39,10 @@ func initCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			if err := checkPlan(p, cmd.Flags().Changed); err != nil {
+				return usageError{err}
+			}
+			p.Shop, err = shop.plan(p.Nodes, cmd.Flags().Changed)
+			if err != nil {
 				return usageError{err}
 			}
 			if p.InPlace {
@@ -63,6 +70,7 @@ func initCommand(environ []string) *cobra.Command {
 	for _, name := range []string{"nodes", "region", "secrets-from", "in-place"} {
 		program.NoVariable(f.Lookup(name))
 	}
+	shop.flags(f)
 	return cmd
 }
 

@@ -30,6 +30,7 @@ const (
 	customerKeyFile   = "customer.key"
 	webhookSecretFile = "webhook.secret"
 	clusterKeysFile   = "cluster.keys"
+	jwtSecretFile     = "jwt.secret"
 )
 
 // installedDir is where the packages expect their settings.
@@ -43,6 +44,7 @@ type Plan struct {
 	Region      string
 	DatabaseURL string // may contain a password; never print it
 	SecretsFrom string // directory with the secrets of existing nodes; if empty, all secrets are new
+	Shop        *Shop  // nil leaves the shop's settings as comments, and writes no proxy files
 }
 
 // file is a file to write. Its name is relative to Plan.Dir.
@@ -59,6 +61,7 @@ func (p Plan) Write() (report string, err error) {
 	for _, node := range p.Nodes {
 		files = append(files, file{filepath.Join(nodeDir(node), nodeFile), nodeSettings(node), "settings of this node alone"})
 	}
+	files = append(files, p.proxyFiles()...)
 	var written []string
 	for _, f := range files {
 		name := filepath.Join(p.Dir, f.name)
@@ -133,6 +136,13 @@ func (p Plan) secrets() ([]file, error) {
 			file{clusterKeysFile, gossip.GenerateKey().Text() + "\n", "cluster key"}, checkWith(keyfile.Source.Keyring), "",
 		})
 	}
+	if p.Shop != nil && p.Shop.Login {
+		jwtSecret := gossip.GenerateKey().Text()
+		all = append(all, secretFile{
+			file{jwtSecretFile, jwtSecret + "\n", "verifies the tokens of the shop's login"},
+			checkWith(keyfile.Source.SecretKey), "CARTD_JWT_SECRET=" + jwtSecret + "\n",
+		})
+	}
 	var files, clients []file
 	backEnd := ""
 	for _, s := range all {
@@ -150,6 +160,9 @@ func (p Plan) secrets() ([]file, error) {
 			backEnd += s.backEnd
 		}
 		files = append(files, file{filepath.Join(sharedDir, s.name), s.text, s.purpose})
+	}
+	if p.Shop != nil {
+		backEnd += p.backEndSettings()
 	}
 	if backEnd != "" {
 		clients = append(clients, file{backEndFile, "# Secrets for the shop's back end.\n" + backEnd, "secrets for the shop's back end"})

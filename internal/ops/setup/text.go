@@ -44,14 +44,15 @@ CARTD_PRODUCTS=%s
 #CARTD_CATALOG_URL=https://shop.example/cartd/catalog
 
 # Applies the stock and the sales limits of the products file.
-#CARTD_PRODUCTS_STOCK=true
+%sCARTD_PRODUCTS_STOCK=true
 
 # Secrets. The node reloads these files when they change, except the customer key, which must never change.
 CARTD_API_KEYS_FILE=%s
 CARTD_WEBHOOK_SECRET_FILE=%s
 CARTD_CUSTOMER_KEY_FILE=%s
 
-`, p.installed(productsFile), p.installed(apiKeysFile), p.installed(webhookSecretFile), p.installed(customerKeyFile))
+`, p.installed(productsFile), commentUnless(p.Shop != nil),
+		p.installed(apiKeysFile), p.installed(webhookSecretFile), p.installed(customerKeyFile))
 	switch {
 	case p.DatabaseURL != "":
 		fmt.Fprintf(&b, "# The database of carts and sales.\nCARTD_DATABASE_URL=%s\n\n", quote(p.DatabaseURL))
@@ -86,7 +87,29 @@ CARTD_JOIN=%s
 	b.WriteString(`# Do not serve the fictional shop at /. Remove this line before a rollback to 0.3.0, which rejects it.
 CARTD_SHOP_PAGE=false
 
-# Serves the page for support staff at /back-office. It asks for a key with the support or admin scope.
+`)
+	if p.Shop == nil {
+		b.WriteString(exampleShopSettings)
+	} else {
+		b.WriteString(p.shopSettings())
+	}
+	b.WriteString(`
+# Lets Prometheus reach the admin port. It has no authentication, so close it to all other machines.
+#CARTD_ADMIN_LISTEN=:8081
+`)
+	return b.String()
+}
+
+// commentUnless returns the prefix of a setting's line, which disables the setting unless active is true.
+func commentUnless(active bool) string {
+	if active {
+		return ""
+	}
+	return "#"
+}
+
+// exampleShopSettings stands in for the settings of a [Shop].
+const exampleShopSettings = `# Serves the page for support staff at /back-office. It asks for a key with the support or admin scope.
 #CARTD_BACK_OFFICE_PAGE=true
 
 # The storefront's origin, and the load balancer in front of the node.
@@ -97,12 +120,7 @@ CARTD_SHOP_PAGE=false
 #CARTD_JWT_ISSUER=https://login.shop.example/
 #CARTD_JWT_AUDIENCE=carts
 #CARTD_WEBHOOK_URL=https://shop.example/hooks/cartd
-
-# Lets Prometheus reach the admin port. It has no authentication, so close it to all other machines.
-#CARTD_ADMIN_LISTEN=:8081
-`)
-	return b.String()
-}
+`
 
 // nodeSettings returns the contents of a node's nodeFile.
 func nodeSettings(node string) string {
@@ -140,6 +158,9 @@ func (p Plan) report(files []file) string {
 				quote(shared), quote(filepath.Join(p.Dir, nodeDir(node))), quote("root@"+target+":"+installedDir), quote(node))
 		}
 		fmt.Fprintf(&b, "\nCheck the region:\n  ssh root@%s cartd status --all\n", quote(p.Nodes[0]))
+	}
+	if p.Shop != nil {
+		b.WriteString(p.proxySteps() + p.backEndSteps() + p.backupSteps())
 	}
 	return b.String()
 }
