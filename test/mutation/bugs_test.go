@@ -185,7 +185,7 @@ var bugs = []bug{
 	{
 		"trust a clock that has jumped", "cart",
 		"c.last.Store(&next)", "next.Offset, next.Slow = 0, nil\nc.last.Store(&next)",
-		[]string{"counted-twice", "session", "lost-write", "dirty-read", "unreadable"},
+		[]string{"counted-twice", "session", "lost-write", "dirty-read", "unreadable", "denied"},
 		"leap",
 	},
 	{
