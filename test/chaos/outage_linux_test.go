@@ -271,6 +271,9 @@ func (r *outageRun) checkOperations(all []harness.Operation, faultEnd time.Time)
 	}
 	grid = append(grid, early.cells("until the grace period ends (no target)"), late.cells("during the recovery (no target)"))
 	r.t.Logf("outage of %v:\n%v", r.duration, grid)
+	if failures := late.successRate().failures; len(failures) > 0 {
+		r.t.Logf("failures during the recovery: %v", failures)
+	}
 }
 
 // operationTally is a group of operations that has a row in the report.
