@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // These patterns match the words of a heading.
@@ -11,7 +12,7 @@ var (
 	// decisive matches headings that may affect what a product costs, or whether it is for sale.
 	decisive = regexp.MustCompile(`pric(e|ing)|discount|surcharge|promo|rebate|reduction|clearance|` +
 		`visib|hidden|status|publi[sc]|draft|availab|sellable|sal(e)?able|purchase?able|archiv|discontinued|deleted|` +
-		`\b(sale|special|offer|(in)?active|enabled|disabled|online|live|hide|sold out|out of stock|variants)\b|` +
+		`\b(sale|special|offer|(in)?active|enabled|disabled|online|live|hide|sold out|(out of|not in|no) stock|variants)\b|` +
 		`preis|rabatt|angebot|sichtbar|veröffentlicht|verfügbar|\b(in)?aktiv\b|prix|tarif\b|remise|publié|\bactif|statut|` +
 		`precio|descuento|oferta|\bactivo|prezzo|sconto|offerta|prijs|korting|preço|desconto|disponib|цена|` +
 		`publik|\b(actief|attivo|ativo|cena|pris|listed|unlisted|retired|withdrawn)\b|^(show|display|sell|selling|off)$|^(show|display|sell) (in|on)\b`)
@@ -114,7 +115,12 @@ func (r *reader) warnOfIgnored(mentioned []int) {
 			continue
 		}
 		w := words(heading)
-		if f := l.guessField(w); f != none {
+		f := l.guessField(w)
+		if f == none { // a remark, as in "Stock (Location A)", does not make it another quantity
+			subject, _, _ := strings.Cut(heading, "(")
+			f = l.guessField(words(subject))
+		}
+		if f != none {
 			r.note("the column %q is ignored, but may be the %s; %s, or else add %s to --products-columns",
 				shortened(heading), fieldKeys[f], r.howToApply(f, heading), assignment("ignore", heading))
 			r.watchGuessedColumn(f, i)

@@ -8,14 +8,14 @@ import (
 
 func TestIgnoredColumnsAreNamedWithTheirField(t *testing.T) {
 	for key, headings := range map[string][]string{
-		"stock":         {"Stock Qty", "stockLevel", "Qty on hand", "Units in stock", "Available quantity", "Supplier stock", "Lagerbestand", "Quantité"},
+		"stock":         {"Stock Qty", "stockLevel", "Qty on hand", "Units in stock", "Available quantity", "Supplier stock", "Lagerbestand", "Quantité", "Stock (Location A)"},
 		"availability":  {"Product availability", "Lieferbar"},
 		"backorders":    {"Allow backorder"},
 		"manage_stock":  {"Track inventory"},
 		"min_quantity":  {"MOQ", "Min. order qty", "Minimum Purchase Quantity"},
 		"max_quantity":  {"Max qty", "Limit per customer", "Purchase limit"},
 		"quantity_step": {"Order multiple", "Qty step"},
-		"sales_limit":   {"Sales Limit (total)", "Limit", "Edition size", "Max sales"},
+		"sales_limit":   {"Sales Limit (total)", "Sales Limit (all time)", "Limit", "Edition size", "Max sales"},
 		"sale_from":     {"Valid from", "Start date", "Promo starts"},
 		"sale_until":    {"Valid until", "valid_to", "End date", "Expires at", "Offer ends (UTC)", "End of sale", "Gültig bis"},
 		"sale_period":   {"Promo period"},
@@ -62,8 +62,10 @@ func TestUnrelatedColumnsAreNotNamed(t *testing.T) {
 		wantProducts(t, withColumn("sale_price;"+heading, "5;1"), inEuros, "A|5.00 EUR|x", "")
 	}
 	wantProducts(t, withColumn("Valid until", "2024-01-31"), inEuros, "A|9.50 EUR|x", "") // there is no sale
-	// Assigning this one to availability would sell exactly the wrong products.
-	wantProducts(t, withColumn("Out of stock", "yes"), inEuros, "A|9.50 EUR|x", "assign it to a field")
+	// Assigning these to availability would sell exactly the wrong products.
+	for _, heading := range []string{"Out of stock", "Not in stock"} {
+		wantProducts(t, withColumn(heading, "yes"), inEuros, "A|9.50 EUR|x", "assign it to a field")
+	}
 }
 
 // The samples have only some of each system's columns.

@@ -34,11 +34,19 @@ func TestStockColumnsPrecedeStatus(t *testing.T) {
 
 func TestVariantsInheritSoldOutStatus(t *testing.T) {
 	for _, file := range []string{
-		"Handle,Title,SKU,Price,Status\nh,a,A,1,Sold out\nh,,B,1,\nh,,C,1,In stock\n",
-		"Handle,Title,SKU,Price,Status\nh,a,A,1,Sold out\nh,a,B,1,\nh,a,C,1,In stock\n",
 		"Type,SKU,Name,Regular price,Parent,Status\nvariable,P,p,,,Sold out\nvariation,A,a,1,P,\nvariation,B,b,1,P,\nvariation,C,c,1,P,In stock\n",
 		"handle,fieldType,name,sku,price,Status\nh,PRODUCT,p,,,Sold out\nh,VARIANT,,A,1,\nh,VARIANT,,B,1,\nh,VARIANT,,C,1,In stock\n",
 	} {
 		wantQuantities(t, file, withStock, "A sold out; B sold out; C", "")
+	}
+}
+
+// Without a row for the product, the first row is a variant like the others, and a sheet may mark only the exceptions.
+func TestSoldOutVariantLeavesTheOthersOnSale(t *testing.T) {
+	for _, file := range []string{
+		"Handle,Title,SKU,Price,Status\nh,a,A,1,Sold out\nh,,B,1,\n",
+		"Handle,Title,SKU,Price,Status\nh,a,A,1,Sold out\nh,a,B,1,\n",
+	} {
+		wantQuantities(t, file, withStock, "A sold out; B", "")
 	}
 }

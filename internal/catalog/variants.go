@@ -147,13 +147,10 @@ func (r *reader) groupByTitle(it *item) {
 		it.title = cmp.Or(r.cell(title), of.title)
 		it.image = cmp.Or(of.image, it.image)
 		it.withdrawn = it.withdrawn || of.withdrawn
-		r.inheritStockStatus(it, of)
 		return
 	}
 	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
-		of := r.parentOf(name)
-		it.withdrawn = of.withdrawn
-		r.inheritStockStatus(it, of)
+		it.withdrawn = r.parentOf(name).withdrawn
 	}
 	r.setParent(name, it.asParent())
 }
