@@ -94,7 +94,8 @@ func TestInitShopGrowsToARegion(t *testing.T) {
 		t.Error("the back end got a key that no node knows")
 	}
 	wantLines(t, files, "etc/cartd.env", "CARTD_TRUSTED_PROXY=10.0.0.2,10.0.1.0/24")
-	wantLines(t, files, "haproxy.cfg", "bind :443 ssl crt /etc/haproxy/carts.shop.example.pem alpn h2,http/1.1",
+	wantLines(t, files, "haproxy.cfg", "user haproxy", "timeout http-request 10s",
+		"bind :443 ssl crt /etc/haproxy/carts.shop.example.pem alpn h2,http/1.1",
 		"server node1 10.0.0.7:8080", "server node2 [fd00::8]:8080", "server node3 node9.internal:8080")
 	if servers := strings.Count(files["haproxy.cfg"], "\tserver "); servers != 3 {
 		t.Errorf("got %d servers, want 3", servers)

@@ -99,7 +99,7 @@ server {
 //go:embed haproxy.cfg
 var exampleHAProxy string
 
-// haproxyConfig returns exampleHAProxy with the plan's addresses and with HTTPS.
+// haproxyConfig returns exampleHAProxy with the plan's addresses, and with HTTPS and the other settings of a public proxy.
 func (p Plan) haproxyConfig() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# HAProxy 2.6 or later in front of the region %s. docs/proxies.md explains the rules.\n\n", p.Region)
@@ -108,6 +108,10 @@ func (p Plan) haproxyConfig() string {
 		keyword, _, _ := strings.Cut(strings.TrimSpace(line), " ")
 		switch keyword {
 		case "server":
+		case "global":
+			b.WriteString(line + "\tuser haproxy\n\tgroup haproxy\n")
+		case "defaults":
+			b.WriteString(line + "\ttimeout http-request 10s\n\ttimeout http-keep-alive 60s\n")
 		case "bind":
 			tls := "ssl crt " + p.Shop.haproxyCertificate() + " alpn h2,http/1.1"
 			fmt.Fprintf(&b, "\tbind :%[1]s %[2]s\n\tbind :::%[1]s v6only %[2]s\n", p.Shop.httpsPort(), tls)
@@ -130,7 +134,8 @@ func (p Plan) proxySteps() string {
 	written := func(name string) string { return quote(filepath.Join(p.Dir, name)) }
 	if len(p.Nodes) > 0 {
 		return fmt.Sprintf(`
-Point %s at the proxy's machine. There, save its certificate chain and private key as %s, and run:
+Point %s at the proxy's machine. There, save its certificate chain and private key as %s.
+Then replace HAProxy's configuration, or merge the two if it serves other sites:
   sudo install --backup=numbered -m 644 %s /etc/haproxy/haproxy.cfg
   sudo systemctl reload-or-restart haproxy
 `, host, p.Shop.haproxyCertificate(), written(haproxyFile))
