@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,10 +47,14 @@ func backupCommand(environ []string) *cobra.Command {
 				return fmt.Errorf("the node in %s has moved to PostgreSQL, so the SQLite store there is out of date; "+
 					"back up the database with pg_dump, see docs/backup.md; to copy the old store anyway, add --retired", p.dataDir)
 			}
+			if slices.ContainsFunc(environ, namesLedger) {
+				commandLogger(cmd).Warn("the backup lacks the ledger in CARTD_LEDGER_URL, which has the orders; back up that database too")
+			}
 			if keep > 0 {
 				return backupAndPrune(cmd, p, args[0], keep)
 			}
-			return backup(cmd, p, args[0])
+			_, err := backup(cmd, p, args[0])
+			return err
 		},
 	}
 	p.flags(cmd.Flags())
@@ -61,14 +67,25 @@ func backupCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// backupAndPrune adds a backup to dir, and then deletes all but keep of them. A failed backup deletes nothing.
+// namesLedger reports whether an environment variable gives the node a ledger outside its data directory.
+func namesLedger(variable string) bool {
+	name, value, _ := strings.Cut(variable, "=")
+	isLedger := name == "CARTD_LEDGER_URL" || name == "CARTD_LEDGER_URL_FILE"
+	return isLedger && value != ""
+}
+
+// backupAndPrune adds a backup to dir, and then deletes all but keep of them. A failed or incomplete backup deletes nothing.
 func backupAndPrune(cmd *cobra.Command, p storeConfig, dir string, keep int) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return usageError{fmt.Errorf("--keep needs an existing directory, and %s is not one", dir)}
 	}
 	file := restore.DatedFile(dir, time.Now())
-	if err := backup(cmd, p, file); err != nil {
+	saved, err := backup(cmd, p, file)
+	if err != nil {
 		return err
+	}
+	if !saved.Complete() {
+		return errors.New("the new backup is incomplete, so no older one was deleted; correct the fault that is reported above")
 	}
 	deleted, err := restore.Prune(file, keep)
 	for _, name := range deleted {
@@ -77,17 +94,16 @@ func backupAndPrune(cmd *cobra.Command, p storeConfig, dir string, keep int) err
 	return err
 }
 
-func backup(cmd *cobra.Command, p storeConfig, file string) error {
+func backup(cmd *cobra.Command, p storeConfig, file string) (saved restore.Saved, err error) {
 	begin := time.Now()
 	from := p.target()
-	var err error
 	from.CustomerKey, err = p.inlineCustomerKey()
 	if err != nil {
-		return usageError{err}
+		return saved, usageError{err}
 	}
-	saved, err := restore.Backup(cmd.Context(), from, file, commandLogger(cmd))
+	saved, err = restore.Backup(cmd.Context(), from, file, commandLogger(cmd))
 	if err != nil {
-		return err
+		return saved, err
 	}
 	for _, id := range saved.Damaged {
 		fmt.Fprintln(cmd.ErrOrStderr(), "cart is damaged in both the store and the backup:", id)
@@ -96,7 +112,7 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), "cart was written by a newer release and was copied unchanged:", id)
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %d carts, %d bytes, checked, in %v\n", file, saved.Carts, saved.Bytes, sinceRounded(begin))
-	return err
+	return saved, err
 }
 
 // sinceRounded returns the time elapsed since begin, rounded to milliseconds for display.

@@ -15,9 +15,18 @@ import (
 	"cartd/internal/keyfile"
 )
 
+// Saved describes a backup that has been written.
+type Saved struct {
+	sqlite.Saved
+	LacksKey bool // it has customer carts, but not their key
+}
+
+// Complete reports whether a restore of the backup alone would bring back every cart.
+func (s Saved) Complete() bool { return len(s.Damaged) == 0 && !s.LacksKey }
+
 // Backup copies the carts and the ledger of from's data directory, and the customer key, into one file. If from names no
 // key, it uses the one in the data directory.
-func Backup(ctx context.Context, from Target, file string, log *slog.Logger) (_ sqlite.Saved, err error) {
+func Backup(ctx context.Context, from Target, file string, log *slog.Logger) (saved Saved, err error) {
 	dir, keyFile, key := from.DataDir, from.CustomerKeyFile, from.CustomerKey
 	extras := sqlite.Extras{Add: func(into string) error {
 		if err := fileledger.Backup(ctx, dir, into); !errors.Is(err, sqlledger.ErrNone) {
@@ -32,14 +41,14 @@ func Backup(ctx context.Context, from Target, file string, log *slog.Logger) (_ 
 	case err == nil:
 		extras.CustomerKey = key[:]
 	case keyFile != "" || !errors.Is(err, fs.ErrNotExist):
-		return sqlite.Saved{}, fmt.Errorf("read the customer key: %w", err)
+		return Saved{}, fmt.Errorf("read the customer key: %w", err)
 	}
-	warned := false
 	extras.See = func(id rules.ID, s *rules.State) {
-		if !warned && rules.KindOf(s) == rules.CustomerCart && !derivedFrom(key, id, s) {
-			warned = true
+		if !saved.LacksKey && rules.KindOf(s) == rules.CustomerCart && !derivedFrom(key, id, s) {
+			saved.LacksKey = true
 			log.Warn("the backup contains customer carts but not their key; pass the node's --customer-key-file, or back up that file separately")
 		}
 	}
-	return sqlite.BackupWith(ctx, dir, file, extras)
+	saved.Saved, err = sqlite.BackupWith(ctx, dir, file, extras)
+	return saved, err
 }
