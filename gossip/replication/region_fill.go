@@ -68,8 +68,8 @@ func (c *Core) unfilledLocked(r *region) slotSet {
 	return allSlots.without(&r.filled)
 }
 
-// reachedNoRegionLocked reports whether remote regions are expected, but this region has never reached one. It may have been
-// rebuilt, and then lacks all their carts. An operator who has forgotten a region has accepted that.
+// reachedNoRegionLocked reports whether remote regions are expected, but this region has never reached one. If it was
+// rebuilt, its database is missing their carts. The result is false once a remote region has been forgotten.
 func (c *Core) reachedNoRegionLocked() bool {
 	ranBefore := c.recalled != nil || c.recalledAlone
 	settled := func(r *region) bool { return r.reached || r.forgotten() }

@@ -99,7 +99,7 @@ func (w *world) auditVisitors() {
 	}
 }
 
-// returningVisitors returns a guest and a customer who have carts in r, and a customer who has been erased there.
+// returningVisitors creates three visitors in r: a guest with a cart, a customer with a cart, and an erased customer.
 func (w *world) returningVisitors(r *region, when string) []*visitor {
 	all := []*visitor{w.newGuest("guest " + when), w.newCustomer("customer " + when), w.newCustomer("erased " + when)}
 	for _, v := range all {

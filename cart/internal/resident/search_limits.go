@@ -9,8 +9,8 @@ import (
 )
 
 // Anyone can make a node search for an invented cart, and each search costs every other region a read of its database. A node
-// therefore limits the searches that find nothing. Each scope has its own budget, so that anonymous requests cannot use up that
-// of the customers or of the back end.
+// therefore limits the searches that find nothing. Each scope has its own budget, so that anonymous requests cannot exhaust the
+// budgets of customers or of the back end.
 const (
 	// maxGuestMisses is the limit per second for each of the scopes of guests.
 	maxGuestMisses = 250

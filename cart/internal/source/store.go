@@ -134,8 +134,8 @@ func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	return state, err
 }
 
-// IsReadFailure reports whether an error of Load leaves open what the store has. A missing, damaged or newer cart is a
-// definite result.
+// IsReadFailure reports whether an error from Load means that the read itself failed. Errors for a missing, damaged or newer
+// cart are definite results.
 func IsReadFailure(err error) bool {
 	return err != nil && !errors.Is(err, rules.ErrNotFound) && !errors.Is(err, store.ErrDamaged) && !errors.Is(err, store.ErrNewer)
 }
