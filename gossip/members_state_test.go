@@ -35,9 +35,13 @@ func TestStateReachesEveryPeerOverTheLinks(t *testing.T) {
 		var addresses []string
 		for i := range size {
 			n := start(t, Options{
-				Network: network.host(fmt.Sprint("10.0.0.", i+1)), Join: slices.Clone(addresses),
-				tune: func(c *memberlist.Config) { c.GossipInterval, c.ProbeInterval, c.PushPullInterval = 0, 0, 0 },
+				Network: network.host(fmt.Sprint("10.0.0.", i+1)),
+				tune:    func(c *memberlist.Config) { c.GossipInterval, c.ProbeInterval, c.PushPullInterval = 0, 0, 0 },
 			})
+			// Options.Join skips a seed that another seed has named, and that seed learns of the new node only by gossip.
+			if joined, err := n.members.list.Join(addresses); joined != i {
+				t.Fatalf("joined %d of %d nodes: %v", joined, i, err)
+			}
 			nodes, addresses = append(nodes, n), append(addresses, n.addr())
 		}
 		testutil.Sleep(10 * time.Second)
