@@ -3,8 +3,9 @@ package checkout
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
+
+	"cartd/internal/engine/watch"
 )
 
 // PaymentState is the stage of a payment attempt.
@@ -26,6 +27,7 @@ type Payment struct {
 	IdempotencyKey string // for the payment provider; unique to the checkout and the attempt
 	Reference      string // the provider's id of the payment, or empty
 	StartedAt      time.Time
+	Managed        bool `json:",omitempty"` // a node started the attempt through the shop's payment endpoint, and ends it
 }
 
 // Attempts is the stored record of a checkout's payment attempts. An attempt starts only after the previous one has
@@ -111,7 +113,7 @@ func (c *Checkout) setPayments(now time.Time) {
 
 // earlierAttempt returns an attempt that precedes the latest. It has failed, but may have completed the checkout anyway.
 func (c *Checkout) earlierAttempt(number int) *Payment {
-	p := &Payment{Attempt: number, State: PaymentFailed, IdempotencyKey: c.paymentKey(number)}
+	p := c.newPayment(number, PaymentFailed)
 	if number == c.paidBy() {
 		p.State = PaymentCompleted
 	}
@@ -122,29 +124,27 @@ func (c *Checkout) earlierAttempt(number int) *Payment {
 	return p
 }
 
-// paymentKey returns the idempotency key of an attempt. Payment providers remember it, so its form must never change.
-func (h Head) paymentKey(attempt int) string {
-	return "cartd_" + h.ID.String() + "_" + strconv.Itoa(attempt)
+func (c *Checkout) newPayment(attempt int, state PaymentState) *Payment {
+	_, managed := c.Watch(attempt)
+	return &Payment{Attempt: attempt, State: state, IdempotencyKey: watch.IdempotencyKey(c.ID.String(), attempt), Managed: managed}
 }
 
 // latestAttempt returns the latest attempt as of the given time, or nil if there is none.
-func (h Head) latestAttempt(now time.Time) *Payment {
-	a := h.Attempts
+func (c *Checkout) latestAttempt(now time.Time) *Payment {
+	a := c.Attempts
 	if a.Started == 0 {
 		return nil
 	}
-	p := &Payment{
-		Attempt: a.Started, State: PaymentPending, IdempotencyKey: h.paymentKey(a.Started), Reference: a.Reference,
-		StartedAt: a.StartedAt,
-	}
+	p := c.newPayment(a.Started, PaymentPending)
+	p.Reference, p.StartedAt = a.Reference, a.StartedAt
 	switch {
-	case h.paidBy() == a.Started:
+	case c.paidBy() == a.Started:
 		p.State = PaymentCompleted
 	case a.Failed == a.Started:
 		p.State = PaymentFailed
-	case h.State.final():
+	case c.State.final():
 		p.State = PaymentCancelled
-	case h.tooLate(now):
+	case c.tooLate(now):
 		p.State = PaymentExpired
 	}
 	return p

@@ -90,6 +90,9 @@ func (s *Service) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if due.Watches {
+		s.reportDueWatches()
+	}
 	s.clearOverdue(ctx, due.Uncleared)
 	if due.Expiry { // only one batch, so that an expiry backlog does not delay clearing
 		_, err = s.expire(ctx, now)
@@ -104,7 +107,7 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 			part, err = s.ledger.Due(ctx, now, after, batchSize)
 			return err
 		})
-		all = Due{Uncleared: append(all.Uncleared, part.Uncleared...), Expiry: part.Expiry}
+		all = Due{Uncleared: append(all.Uncleared, part.Uncleared...), Expiry: part.Expiry, Watches: part.Watches}
 		if err != nil || len(part.Uncleared) < batchSize {
 			return all, err
 		}

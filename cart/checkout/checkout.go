@@ -8,6 +8,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
+	"cartd/internal/engine/watch"
 )
 
 // The lifetimes of checkouts and related data.
@@ -73,6 +74,8 @@ type Checkout struct {
 	OtherPayments                   []Payment    // the other attempts that have a reference, oldest first; for back ends only
 	Holds                           []hold.Hold  // one for each key, sorted by hash; for back ends only
 	Selected                        bool         // the checkout was opened for a selection, and not for the whole cart
+
+	Watches []watch.Watch // see Row.Watches
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	optionsErased   bool

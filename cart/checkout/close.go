@@ -61,25 +61,34 @@ func (s *Service) CompleteAttempt(ctx context.Context, id ID, a cart.Access, ord
 	}
 	ctx = WithPriority(ctx, PriorityCompletion)
 	c, err := s.get(ctx, id, a)
-	switch {
-	case err != nil:
-	case attempt < 0 || attempt > c.Attempts.Started:
-		err = errNoAttempt
-	case !c.State.final():
-		err = s.sellOrCancel(ctx, c, orderID, attempt)
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case c.State == Cancelled:
-		return nil, errCancelled
-	case attempt != 0 && attempt != c.paidBy():
-		return nil, errAnotherPayer
-	case orderID != "" && orderID != c.OrderID:
+	}
+	if err := s.complete(ctx, c, orderID, attempt); err != nil {
+		return nil, err
+	}
+	if orderID != "" && orderID != c.OrderID {
 		return nil, errAnotherOrder
 	}
 	s.clearAfterSale(ctx, c)
 	return c, nil
+}
+
+// complete sells c if it is not final yet. It returns an error unless c is then completed, by the attempt if that is not 0.
+func (s *Service) complete(ctx context.Context, c *Checkout, orderID string, attempt int) error {
+	if attempt < 0 || attempt > c.Attempts.Started {
+		return errNoAttempt
+	}
+	if err := s.sellOrCancel(ctx, c, orderID, attempt); err != nil {
+		return err
+	}
+	switch {
+	case c.State == Cancelled:
+		return errCancelled
+	case attempt != 0 && attempt != c.paidBy():
+		return errAnotherPayer
+	}
+	return nil
 }
 
 // sell asks the ledger to complete c. Unless it returns an error, c is then completed or, if a cancellation came first,
@@ -87,7 +96,7 @@ func (s *Service) CompleteAttempt(ctx context.Context, id ID, a cart.Access, ord
 // [LatePayment] ago.
 func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt int) (err error) {
 	sale := c.sale(s.now())
-	sale.OrderID, sale.Attempt = orderID, attempt
+	sale.OrderID, sale.Attempt, sale.Watched = orderID, attempt, len(c.Watches) > 0
 	if c.tooLate(sale.Now.Add(-refundMargin)) {
 		return errFarTooLate
 	}
@@ -171,6 +180,7 @@ func (s *Service) cancel(ctx context.Context, c *Checkout, policy pendingPolicy)
 	c.setHead(head, s.now())
 	if head.State == Cancelled {
 		s.counts.cancelled.Add(1)
+		s.watchEnded(ctx, c, c.Attempts.Started)
 	}
 	return nil
 }

@@ -33,6 +33,9 @@
 // competing checkouts fail with a [PaymentPendingError], and this one is certain to complete. [Service.FailPayment]
 // ends an attempt. So do a completion, a back end's cancellation, and the end of the period for late payments.
 //
+// An attempt that a node starts through the shop's payment endpoint also has a watch. Package
+// cartd/internal/engine/payment drives such attempts.
+//
 // # Holds
 //
 // A checkout may have holds, which limit what the sales of all carts together use up, such as a product's stock. An

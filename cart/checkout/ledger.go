@@ -210,6 +210,11 @@ type Sale struct {
 	Attempt int // the payment attempt that took the money; 0 means the pending one, if any
 
 	Holds []hold.Hold // sorted by hash; empty unless the ledger is a [hold.Ledger]
+
+	// Watched means that the checkout has watches, or that the attempt that is about to start gets one, with FieldsHash. Only
+	// the ledgers of this module support watches.
+	Watched    bool
+	FieldsHash string
 }
 
 // Reserved is the result of [PaymentLedger.StartPayment].
@@ -223,6 +228,7 @@ type Reserved struct {
 type Due struct {
 	Uncleared []ID // completed checkouts that are not marked as cleared, sorted
 	Expiry    bool // at least one open checkout is overdue
+	Watches   bool // at least one watch is due
 }
 
 // Search is one batch of results from a region's search for abandoned carts.

@@ -52,24 +52,32 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 	if err != nil {
 		return nil, false, err
 	}
-	if _, priced := c.Total(); !priced {
-		return nil, false, errNoTotal
+	started, err = s.startPayment(ctx, c, c.sale(s.now()))
+	if err != nil {
+		return nil, false, err
 	}
-	sale := c.sale(s.now())
+	return c, started, nil
+}
+
+// startPayment asks the ledger to start an attempt, and updates c with the result.
+func (s *Service) startPayment(ctx context.Context, c *Checkout, sale Sale) (started bool, err error) {
+	if _, priced := c.Total(); !priced {
+		return false, errNoTotal
+	}
 	var result Reserved
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
 		result, err = s.ledger.StartPayment(ctx, sale)
 		return err
 	})
 	if err != nil {
-		return nil, false, err
+		return false, err
 	}
 	if result.SoldBy != (ID{}) {
-		return nil, false, &ConflictError{Err: errAlreadySold, SoldBy: result.SoldBy}
+		return false, &ConflictError{Err: errAlreadySold, SoldBy: result.SoldBy}
 	}
 	c.setHead(result.Head, sale.Now)
 	if !c.Pending(sale.Now) {
-		return nil, false, &rules.Error{
+		return false, &rules.Error{
 			Reason: Closed,
 			Detail: fmt.Sprintf("a payment can start only on an open checkout, and this one is %s", c.State),
 		}
@@ -77,7 +85,13 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 	if result.Started {
 		s.counts.paymentsStarted.Add(1)
 	}
-	return c, result.Started, nil
+	return result.Started, nil
+}
+
+// ValidReference reports whether a payment's reference is 1 to [MaxReference] bytes of UTF-8 without control characters.
+func ValidReference(reference string) bool {
+	fits := reference != "" && len(reference) <= MaxReference
+	return fits && utf8.ValidString(reference) && !strings.ContainsFunc(reference, unicode.IsControl)
 }
 
 // SetPaymentReference stores the provider's id of a payment with the checkout's latest attempt, in any state, and
@@ -85,9 +99,7 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 // may call it.
 func (s *Service) SetPaymentReference(ctx context.Context, id ID, a cart.Access, attempt int, reference string) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
-	fits := reference != "" && len(reference) <= MaxReference
-	valid := fits && utf8.ValidString(reference) && !strings.ContainsFunc(reference, unicode.IsControl)
-	if !valid {
+	if !ValidReference(reference) {
 		return nil, errBadReference
 	}
 	if c, done, err := s.tryReference(ctx, id, a, attempt, reference); done || err != nil {
@@ -143,10 +155,14 @@ func (s *Service) FailPayment(ctx context.Context, id ID, a cart.Access, attempt
 		}
 		return after, err
 	})
-	if err == nil && c.paidBy() == attempt {
+	if err != nil {
+		return nil, err
+	}
+	if c.paidBy() == attempt {
 		return nil, errPaid
 	}
-	return c, err
+	s.watchEnded(ctx, c, attempt)
+	return c, nil
 }
 
 // changeAttempt calls change if the checkout has the given attempt, and returns the checkout with the resulting head.

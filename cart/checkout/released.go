@@ -8,6 +8,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/privacy"
+	"cartd/internal/engine/watch"
 )
 
 // Released interfaces gain no methods, so later ones are optional. The ledgers and the cart service of this module have them
@@ -30,6 +31,7 @@ type fullLedger struct {
 	referenceSetter
 	holdLedger
 	privacyLedger
+	watchLedger
 
 	// Without these capabilities, requests take other steps.
 	storesPayments  bool
@@ -50,6 +52,7 @@ func completeLedger(l Ledger, now func() time.Time) fullLedger {
 		referenceSetter: optional[referenceSetter](l, basic),
 		holdLedger:      optional[holdLedger](l, basic),
 		privacyLedger:   optional[privacyLedger](l, basic),
+		watchLedger:     optional[watchLedger](l, basic),
 	}
 	_, full.storesPayments = l.(PaymentLedger)
 	_, full.erasesCheckouts = l.(SelectiveEraser)
@@ -170,3 +173,9 @@ func (basicLedger) RecordMerge(context.Context, string, string, time.Time) error
 func (basicLedger) Merges(context.Context, string) ([]privacy.Merge, error) { return nil, nil }
 
 func (basicLedger) Reminders(context.Context, string) ([]privacy.Reminder, error) { return nil, nil }
+
+func (basicLedger) SetWatchedReference(context.Context, ID, int, string, time.Time) (Head, error) {
+	return Head{}, watch.ErrNoTable
+}
+
+func (basicLedger) RestartWatches(context.Context, ID, []int, time.Time) error { return nil }

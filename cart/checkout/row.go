@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"cartd/cart/rules"
+	"cartd/internal/engine/watch"
 )
 
 // Row is the stored form of a checkout.
@@ -22,6 +23,8 @@ type Row struct {
 	// EarlierAttempts has the number, start time and reference of the payment attempts before the latest, oldest first.
 	// It may be incomplete, because releases up to 0.3.0 did not keep them, and a [Ledger] need not.
 	EarlierAttempts []Payment
+	// Watches has the watches of the attempts that nodes started through the shop's payment endpoint, oldest first.
+	Watches []watch.Watch `json:",omitempty"`
 }
 
 // rowFormat is the first byte of Row.Goods and Row.Personal. It is followed by msgpack with structs encoded as arrays,
@@ -54,6 +57,7 @@ func (c *Checkout) Row() Row {
 		Head:            c.Head,
 		Goods:           appendExtension(encode(&goods{o, c.claim, c.turns}), gx),
 		EarlierAttempts: c.earlierAttempts,
+		Watches:         c.Watches,
 	}
 	if !c.erased {
 		row.Personal = appendExtension(encode(&p), px)
@@ -74,7 +78,7 @@ func (r Row) Checkout() (*Checkout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode checkout %s: %w", r.ID, err)
 	}
-	c := &Checkout{Head: r.Head, Offer: g.Offer, earlierAttempts: r.EarlierAttempts, claim: g.Claim, turns: g.Turns}
+	c := &Checkout{Head: r.Head, Offer: g.Offer, Watches: r.Watches, earlierAttempts: r.EarlierAttempts, claim: g.Claim, turns: g.Turns}
 	c.erased = len(r.Personal) == 0
 	c.setPayments(time.Time{})
 	c.setExtensions(gx, px)

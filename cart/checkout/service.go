@@ -14,6 +14,7 @@ import (
 	"cartd/cart/store"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/privacy"
+	"cartd/internal/engine/watch"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
@@ -91,6 +92,7 @@ type Service struct {
 	merges         retryQueue[privacy.Merge]
 	search         abandonedSearch
 	counts         counts
+	watchesDue     chan struct{}
 
 	expiryHalvings atomic.Int32 // number of times the expiry batch size is halved because of recent failures
 }
@@ -104,7 +106,7 @@ func New(o Options) *Service {
 		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
-		separateGuestOrders: o.SeparateGuestOrders,
+		separateGuestOrders: o.SeparateGuestOrders, watchesDue: make(chan struct{}, 1),
 	}
 	s.ledger = completeLedger(o.Ledger, s.now)
 	if o.QueueDir != "" {
@@ -146,6 +148,8 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return errNoHolds
 	case errors.Is(err, hold.ErrPaused):
 		return errHoldsPaused
+	case errors.Is(err, watch.ErrNoTable):
+		return errNoWatches
 	case errors.Is(err, errNotSelective):
 		return errNoEraser
 	case errors.Is(err, ErrNoPayments):

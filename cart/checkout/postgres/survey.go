@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/engine/additions"
 )
 
 // summaryLifetime is how long a summary is used. If the next health check is late, polls query the ledger themselves,
@@ -37,13 +38,15 @@ func (s *survey) lastChange() time.Time {
 	return s.lastDecision
 }
 
-const selectSurvey = `SELECT now(),
+const surveyColumns = `SELECT now(),
 	greatest((SELECT max(decided_at) FROM cartd_ledger_checkouts), payment_changed_at),
 	(SELECT max(erased_at) FROM cartd_ledger_carts),
 	(SELECT max(decided_at) FROM cartd_ledger_checkouts WHERE state = 'completed'), payment, payment_changed_at,
 	($5::TIMESTAMPTZ IS NOT NULL AND (SELECT min(decided_at) FROM cartd_ledger_checkouts WHERE decided_at >= $5) IS DISTINCT FROM $5) OR
 	($6::BYTEA IS NOT NULL AND (SELECT changed_at >= $7::TIMESTAMPTZ FROM cartd_ledger_payments WHERE checkout = $6) IS NOT TRUE),
-	` + sqlledger.SummaryColumns + `
+	` + sqlledger.SummaryColumns
+
+const fromSurveyed = `
 	FROM cartd_ledger LEFT JOIN (SELECT checkout AS payment, changed_at AS payment_changed_at FROM cartd_ledger_payments
 		WHERE changed_at IS NOT NULL ORDER BY changed_at DESC LIMIT 1) AS newest ON TRUE
 	WHERE id = $1 AND `
@@ -68,7 +71,11 @@ func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err 
 
 // survey returns nil if the ledger is no longer on s, or has gained or lost tables.
 func (w *watched) survey(ctx context.Context, s server) (*survey, error) {
-	sql := selectSurvey + w.needsSerializable() + " = $2 AND " + s.expression + " = $3 AND " + w.access().missing + " = $4"
+	nextCheck := "(SELECT min(due_at) FROM cartd_ledger_watches)"
+	if s.missing.Includes(additions.Watches) {
+		nextCheck = "NULL"
+	}
+	sql := surveyColumns + ", " + nextCheck + fromSurveyed + w.needsSerializable() + " = $2 AND " + s.expression + " = $3 AND " + w.access().missing + " = $4"
 	if w.hasTimelines {
 		sql += " AND NOT (" + unnoted + ")"
 	}

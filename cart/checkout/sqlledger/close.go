@@ -36,6 +36,9 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 			"UPDATE cartd_ledger_payments SET paid_by = CASE WHEN @attempt = 0 AND failed < started THEN started ELSE @attempt END "+
 				ifUndecided+" AND checkout = @id",
 			insertUncleared+ifUndecided+" ON CONFLICT DO NOTHING")
+		if s.Watched {
+			t.addSoldWatches(args)
+		}
 		l.addEvent(&t, args, Completed, undecided)
 		if len(s.Holds) > 0 {
 			t.addHolds(s.ID, s.Holds, args, isUndecided, "NOT "+unfailed)

@@ -8,7 +8,7 @@
 //
 // Transactions that write are correct under READ COMMITTED and SERIALIZABLE. Under REPEATABLE READ, a sale would miss a
 // reservation that it had waited for. Sales and payment attempts cannot deadlock, because locks are always taken in the
-// same order: carts, checkouts, sale numbers (the turns table), sold entries and the counters of holds, each sorted. A
+// same order: carts, checkouts, sale numbers (the turns table), sold entries, watches and the counters of holds, each sorted. A
 // checkout's attempts, reservations and holds change only under its lock. The SQL is the common subset of SQLite,
 // PostgreSQL, CockroachDB and YugabyteDB; the last two are untested.
 //

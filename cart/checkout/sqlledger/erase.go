@@ -32,6 +32,10 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 		erasedIDs+" ORDER BY id FOR UPDATE",
 		"UPDATE cartd_ledger_payments SET failed = started, reference = '' WHERE checkout IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_attempts WHERE checkout IN ("+unsold+")",
+		// A live watch keeps its reference, so that a late payment is refunded.
+		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND due_at IS NULL",
+		updateWatch+"erased = TRUE WHERE checkout IN ("+unsold+")",
+		updateWatch+"fields_hash = '' WHERE fields_hash <> '' AND checkout IN ("+erasedIDs+" UNION "+erasedAmong+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_outbox WHERE "+ofErased+" AND subject NOT IN ("+erasedIDs+")",

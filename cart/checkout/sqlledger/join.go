@@ -78,6 +78,9 @@ func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func
 		err = l.copySoldHolds(ctx, from, copied)
 	}
 	if err == nil {
+		err = l.copyLiveWatches(ctx, from, copied)
+	}
+	if err == nil {
 		err = l.db.Run(ctx, restored)
 	}
 	return j.Joined, err
@@ -193,6 +196,7 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 		// As in addErasure, an erased checkout leaves no references.
 		t.add(args, "UPDATE cartd_ledger_payments SET reference = '' WHERE checkout = @id AND "+checkoutIsGone,
 			"DELETE FROM cartd_ledger_attempts WHERE checkout = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id)")
+		t.addJoinedWatches(c.Row)
 	}
 	if j.recent {
 		t.add(args, "UPDATE cartd_ledger_checkouts SET decided_at = CURRENT_TIMESTAMP WHERE id = @id AND "+decided,

@@ -11,6 +11,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/privacy"
+	"cartd/internal/engine/watch"
 )
 
 // Options holds the settings common to all SQL ledgers.
@@ -111,6 +112,7 @@ type Stats struct {
 	PendingPayments int64     // payment attempts that are pending
 	OverduePayments int64     // those of them whose checkout has expired
 	OldestPayment   time.Time // when the oldest of them started
+	Watches         watch.Stats
 
 	Retained   int64 // checkouts and erasures that are kept in case of a failover
 	Reinstated int64 // sales, cancellations and payment attempts reinserted after the database lost them
@@ -126,11 +128,12 @@ func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
 		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared,
 		(SELECT count(DISTINCT checkout), count(DISTINCT CASE WHEN expires_at <= @now THEN checkout END), min(started_at)
-			FROM cartd_ledger_reservations WHERE expires_at >= @lapsed) AS payments`)
+			FROM cartd_ledger_reservations WHERE expires_at >= @lapsed) AS payments, `+countWatches)
 	for _, r := range rows {
 		result.Unsent, result.OldestUnsent, result.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
 		result.Uncleared, result.OldestUncleared = as[int64](r[3]), asTime(r[4])
 		result.PendingPayments, result.OverduePayments, result.OldestPayment = as[int64](r[5]), as[int64](r[6]), asTime(r[7])
+		result.Watches = asWatchStats(r[8:])
 	}
 	return result, err
 }

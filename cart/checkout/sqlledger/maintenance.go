@@ -17,18 +17,22 @@ const (
 	whereOverdue = "WHERE state = 'open' AND expires_at <= @now ORDER BY expires_at LIMIT "
 )
 
-// Due returns the uncleared sales and whether any checkout is overdue.
+// Due returns the uncleared sales, whether any checkout is overdue, and whether any watch is due.
 func (l *Ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
 	args := Args{"now": millis(now), "after": after[:], "limit": int64(limit)}
 	// The limit is a subquery, so that one cached plan serves all calls.
-	rows, err := l.run(ctx, args, `SELECT * FROM
+	rows, err := l.run(ctx, args, `SELECT id, 'uncleared' FROM
 		(SELECT id FROM cartd_ledger_uncleared WHERE id > @after ORDER BY id LIMIT (SELECT @limit)) AS uncleared
-		UNION ALL SELECT NULL WHERE (SELECT min(expires_at) FROM cartd_ledger_checkouts WHERE state = 'open') <= @now ORDER BY 1`)
+		UNION ALL SELECT NULL, 'expiry' WHERE (SELECT min(expires_at) FROM cartd_ledger_checkouts WHERE state = 'open') <= @now
+		UNION ALL SELECT NULL, 'watches' WHERE `+selectNextCheck+" <= @now ORDER BY 1")
 	var due checkout.Due
 	for _, r := range rows {
-		if r[0] == nil {
+		switch r[1] {
+		case "expiry":
 			due.Expiry = true
-		} else {
+		case "watches":
+			due.Watches = true
+		default:
 			due.Uncleared = append(due.Uncleared, asID(r[0]))
 		}
 	}
@@ -95,6 +99,7 @@ var purges = []struct{ table, key, old string }{
 	{PaymentsTable, "checkout", "started_at < @before AND " + checkoutIsGone + " ORDER BY started_at"},
 	{"cartd_ledger_attempts", "checkout, attempt", `started_at < @before AND
 		(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_attempts.checkout) = 0 ORDER BY started_at`},
+	{watchesTable, "checkout, attempt", "started_at < @before AND " + isOrphan + " ORDER BY started_at"},
 	{mergesTable, "id", isObsoleteMerge + " ORDER BY merged_at"},
 	{ReservationsTable, "claim, checkout", "NOT (" + binding + ")"},
 }

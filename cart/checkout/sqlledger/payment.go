@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/internal/engine/watch"
 )
 
 const (
@@ -50,6 +51,11 @@ func asAttempts(value any) checkout.Attempts {
 // with, so that the later one sees the earlier one's reservation.
 func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result checkout.Reserved, err error) {
 	const provisional = " AND checkout = @id AND " + isUndecided
+	startable := isStartable
+	if s.Watched { // nothing would end an attempt without its watch
+		startable += " AND " + hasWatchTable
+	}
+	where := "WHERE " + startable
 	result.Head, result.SoldBy, err = l.compete(ctx, s, func(s checkout.Sale) (checkout.Row, error) {
 		switch refused, err := l.refusesAttempt(ctx, s); {
 		case err != nil:
@@ -59,20 +65,28 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 		}
 		args := saleArgs(s)
 		var t Transaction
-		t.addClaims(s, args, ifStartable)
-		t.add(args, failIfReserved(ifStartable),
+		t.addClaims(s, args, where)
+		t.add(args, failIfReserved(where),
 			insertReservation+"SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id) FROM @claims "+
-				ifStartable+" ON CONFLICT DO NOTHING")
-		t.add(args, archiveLatest(ifStartable))
+				where+" ON CONFLICT DO NOTHING")
+		t.add(args, archiveLatest(where))
+		var lacksTable *Statement
+		if s.Watched {
+			t.addNextWatch(s, where)
+			lacksTable = t.add(nil, "SELECT 1 WHERE NOT "+hasWatchTable)
+		}
 		for _, turn := range s.Turns {
 			t.add(turnArgs(s, turn), "DELETE FROM cartd_ledger_turns WHERE cart = @cart AND turn = @turn"+provisional)
 		}
 		t.add(args, "DELETE FROM cartd_ledger_sold WHERE entry IN @entries"+provisional)
-		t.addHolds(s.ID, s.Holds, args, isStartable, "TRUE")
-		started := t.add(args, insertPayment+"SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP "+ifStartable+` ON CONFLICT (checkout) DO UPDATE
+		t.addHolds(s.ID, s.Holds, args, startable, "TRUE")
+		started := t.add(args, insertPayment+"SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP "+where+` ON CONFLICT (checkout) DO UPDATE
 			SET started = cartd_ledger_payments.started + 1, started_at = @now, revision = 0, reference = '', changed_at = CURRENT_TIMESTAMP
 			RETURNING checkout`)
 		row, err := l.decide(ctx, t, s.ID, s.Now)
+		if lacksTable.yielded() {
+			return row, watch.ErrNoTable
+		}
 		result.Started = err == nil && len(started.Rows) > 0
 		return row, err
 	})

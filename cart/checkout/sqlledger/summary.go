@@ -12,6 +12,7 @@ type Summary struct {
 	id         string
 	nextExpiry time.Time // of an open checkout; zero if there is none
 	nextEvent  time.Time // when an event is due or its lease ends; zero if none is pending
+	nextCheck  time.Time // when a watch is due; zero if none is live
 	uncleared  bool
 	backlog    bool // the outbox or the reservations have rows
 	newest     Witness
@@ -33,11 +34,15 @@ const SummaryColumns = `(SELECT min(expires_at) FROM cartd_ledger_checkouts WHER
 	ARRAY(SELECT region ` + fromMarks + ` ORDER BY region),
 	ARRAY(SELECT through ` + fromMarks + ` ORDER BY region)`
 
-// NewSummary converts a result row of [SummaryColumns] from the ledger with the given id.
+// NewSummary converts a result row of [SummaryColumns] from the ledger with the given id. The row may end in one more column,
+// the earliest due_at of cartd_ledger_watches.
 func NewSummary(id string, r []any) *Summary {
 	s := &Summary{
 		id: id, nextExpiry: asTime(r[0]), nextEvent: asTime(r[1]), uncleared: asBool(r[2]), backlog: asBool(r[3]),
 		newest: asWitness([][]any{r[4:7]}), lastSale: as[int64](r[7]), marks: make(marks),
+	}
+	if len(r) > 10 {
+		s.nextCheck = asTime(r[10])
 	}
 	names, _ := r[8].([]any)
 	times, _ := r[9].([]any)
@@ -71,7 +76,7 @@ func reached(deadline, now time.Time) bool { return !deadline.IsZero() && !deadl
 // Due is like [Ledger.Due].
 func (p Polled) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
 	s := p.summary()
-	nothingDue := s != nil && !s.uncleared && !reached(s.nextExpiry, now)
+	nothingDue := s != nil && !s.uncleared && !reached(s.nextExpiry, now) && !reached(s.nextCheck, now)
 	if nothingDue {
 		return checkout.Due{}, nil
 	}
@@ -96,7 +101,7 @@ func (p Polled) LeaseLimited(ctx context.Context, now, until time.Time, limit, m
 // Stats is like [Ledger.Stats].
 func (p Polled) Stats(ctx context.Context) (Stats, error) {
 	s := p.summary()
-	nothingToCount := s != nil && !s.uncleared && !s.backlog
+	nothingToCount := s != nil && !s.uncleared && !s.backlog && s.nextCheck.IsZero()
 	if nothingToCount {
 		return p.retained.stats(), nil
 	}

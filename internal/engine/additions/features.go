@@ -24,6 +24,7 @@ var features = map[string]string{
 	"customer_merges":   "the ledger's record of merged customers",
 	"email_index":       "fast search of checkouts by email",
 	"reference_indexes": "fast search of checkouts by payment reference",
+	"watches":           "payments through --payment-url",
 }
 
 // Feature names what is unavailable without a.

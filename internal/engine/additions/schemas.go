@@ -53,6 +53,8 @@ var (
 	Payments = Ledger.Additions[1]
 	// ListIndexes is the addition without which some lists of checkouts read the whole table.
 	ListIndexes = Ledger.Additions[2]
+	// Watches is the addition without which no payment can start through the shop's payment endpoint.
+	Watches = Ledger.Additions[9]
 )
 
 // mustLoad completes s with the additions in dir. It panics if one is invalid, because they are embedded in the program.

@@ -1,0 +1,122 @@
+package checkout
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/internal/engine/watch"
+)
+
+// The exported methods in this file are for package payment. Those that take a checkout from [Service.Lookup] check no access,
+// need no read of their own, and update that checkout.
+
+var errNoWatches = &rules.Error{
+	Reason: Unavailable,
+	Detail: "the ledger cannot store payments of the payment endpoint; run cartd migrate as the owner of its tables",
+	Err:    watch.ErrNoTable,
+}
+
+// watchLedger is the part of a ledger that changes watches together with their attempts.
+type watchLedger interface {
+	SetWatchedReference(ctx context.Context, id ID, attempt int, reference string, now time.Time) (Head, error)
+	RestartWatches(ctx context.Context, id ID, attempts []int, now time.Time) error
+}
+
+// Watch returns the watch of an attempt. It reports false for an attempt that a back end started.
+func (c *Checkout) Watch(attempt int) (watch.Watch, bool) {
+	i := slices.IndexFunc(c.Watches, func(w watch.Watch) bool { return w.Attempt == attempt })
+	if i < 0 {
+		return watch.Watch{}, false
+	}
+	return c.Watches[i], true
+}
+
+// Lookup is like [Service.Get] without [Checkout.SoldBy], which saves a round trip. It fails while payments must not change.
+func (s *Service) Lookup(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
+	defer s.counts.countOutcome(&err)
+	if err := s.checkGate(); err != nil {
+		return nil, err
+	}
+	return s.get(ctx, id, a)
+}
+
+// StartWatched is like [Service.StartPayment], and gives the new attempt a watch in the same transaction.
+func (s *Service) StartWatched(ctx context.Context, c *Checkout, fieldsHash string) (started bool, err error) {
+	defer s.counts.countOutcome(&err)
+	sale := c.sale(s.now())
+	sale.Watched, sale.FieldsHash = true, fieldsHash
+	started, err = s.startPayment(ctx, c, sale)
+	if started {
+		w := watch.Watch{Attempt: c.Attempts.Started, StartedAt: sale.Now, Live: true, FieldsHash: fieldsHash}
+		c.Watches = append(slices.Clip(c.Watches), w)
+		c.setPayments(sale.Now)
+	}
+	return started, err
+}
+
+// SetWatchedReference stores the provider's id of a payment with its attempt and its watch.
+func (s *Service) SetWatchedReference(ctx context.Context, c *Checkout, attempt int, reference string) (err error) {
+	defer s.counts.countOutcome(&err)
+	if !ValidReference(reference) {
+		return errBadReference
+	}
+	var head Head
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		head, err = s.ledger.SetWatchedReference(ctx, c.ID, attempt, reference, s.now())
+		return err
+	})
+	if err == nil {
+		c.setHead(head, s.now())
+	}
+	return err
+}
+
+// CompleteWatched is like [Service.CompleteAttempt]. It accepts a sale by the same attempt that has another order id.
+//
+// If another checkout of the cart is being paid, CompleteWatched cancels c. That makes the rejection final, so that the
+// payment can be refunded.
+func (s *Service) CompleteWatched(ctx context.Context, c *Checkout, attempt int, orderID string) (err error) {
+	defer s.counts.countOutcome(&err)
+	if err := s.checkGate(); err != nil {
+		return err
+	}
+	ctx = WithPriority(ctx, PriorityCompletion)
+	err = s.complete(ctx, c, orderID, attempt)
+	if isPaymentPending(err) {
+		if err := s.cancel(ctx, c, keepPending); err != nil {
+			return err
+		}
+		err = s.complete(ctx, c, orderID, attempt)
+	}
+	if err == nil {
+		s.clearAfterSale(ctx, c)
+	}
+	return err
+}
+
+// WatchesDue returns a channel that receives a value when [Service.Run] has found a watch that is due.
+func (s *Service) WatchesDue() <-chan struct{} { return s.watchesDue }
+
+func (s *Service) reportDueWatches() {
+	if s.checkGate() != nil {
+		return
+	}
+	select {
+	case s.watchesDue <- struct{}{}:
+	default:
+	}
+}
+
+// watchEnded has the payment of an attempt that has just ended checked soon, if it is watched.
+func (s *Service) watchEnded(ctx context.Context, c *Checkout, attempt int) {
+	if w, _ := c.Watch(attempt); !w.Live {
+		return
+	}
+	// After a failure, the watch keeps its schedule, and its next check starts the quiet period.
+	_ = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		return s.ledger.RestartWatches(ctx, c.ID, []int{attempt}, s.now())
+	})
+}

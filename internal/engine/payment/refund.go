@@ -1,0 +1,50 @@
+package payment
+
+import (
+	"context"
+	"time"
+
+	"cartd/internal/engine/watch"
+)
+
+// ReviewPeriod is how long a withheld refund is reported to staff. Its watch then ends, because a payment whose order was
+// delivered stays paid forever.
+const ReviewPeriod = 30 * 24 * time.Hour
+
+// refund returns the money of a payment that can never complete its checkout.
+func (k *checker) refund(ctx context.Context, w watch.Watch) error {
+	began := now()
+	var r watch.Refund
+	var owed bool
+	err := k.callLedger(ctx, func(ctx context.Context) (err error) {
+		r, owed, err = k.ledger.RecordRefund(ctx, k.id, w.Attempt, began)
+		return err
+	})
+	if err != nil || !owed {
+		return err
+	}
+	log := k.log.With("checkout", k.id.String(), "attempt", w.Attempt)
+	if r.Withheld {
+		k.reviewIsOver = began.Sub(r.Since) > ReviewPeriod
+		if r.Since.Equal(began) {
+			k.refundsWithheld.Add(1)
+			log.Error("a payment has no order, but the ledger may have lost its sale; refund it at the provider unless the order was delivered")
+		}
+		return nil
+	}
+	if err := k.awaitSlot(ctx); err != nil {
+		return err
+	}
+	reply, err := k.call(ctx, k.newCall(Refund, w))
+	if err != nil {
+		k.refundsFailed.Add(1)
+		log.Warn("cannot refund a payment that bought nothing; retrying", "error", err)
+		return err
+	}
+	if reply.State != Failed {
+		return nil // the provider is still working on it
+	}
+	k.refunded.Add(1)
+	log.Info("refunded a payment that bought nothing")
+	return k.restart(ctx, k.id, w.Attempt) // the next check confirms the refund, and ends the watch
+}

@@ -1,0 +1,62 @@
+// Package watch has the types that describe the ledger's watches. A watch marks a payment attempt that a node started
+// through the shop's payment endpoint, and schedules its checks. Package payment has the rules.
+package watch
+
+import (
+	"errors"
+	"strconv"
+	"time"
+)
+
+// The bounds of the interval between scheduled checks. Within them, the interval is the time since the attempt started,
+// expired or ended, whichever was last.
+const (
+	MinInterval = 15 * time.Second
+	MaxInterval = 10 * time.Minute
+)
+
+// ErrNoTable is returned by a ledger that is not set up to store watches.
+var ErrNoTable = errors.New("the ledger has no table for watches")
+
+// Watch is the part of a watch that is read with its checkout. Its JSON form is stored in sales files.
+type Watch struct {
+	Attempt   int       `json:"attempt"`
+	StartedAt time.Time `json:"started_at"`
+	Reference string    `json:"reference"` // empty until the endpoint has created the payment
+	Live      bool      `json:"live"`      // checks are scheduled
+	// FieldsHash identifies the shopper's form fields. It is personal data, so it is never copied to a file or another ledger.
+	FieldsHash string `json:"-"`
+}
+
+// Lease is a watch that one node has taken for a scheduled check.
+type Lease struct {
+	Watch
+	Checkout [16]byte
+	Until    time.Time // when the watch is due again
+	// QuietSince is when a node last had reason to expect a change of the payment. It is zero until a node has seen that the
+	// attempt has ended.
+	QuietSince time.Time
+}
+
+// Refund describes a payment that took money but bought nothing.
+type Refund struct {
+	Checkout  [16]byte
+	Attempt   int
+	Reference string
+	Since     time.Time // when a node first found the payment
+	// Withheld means that no node refunds the payment, because the ledger may have lost its sale.
+	Withheld bool
+}
+
+// Stats counts a ledger's watches.
+type Stats struct {
+	Live         int64
+	Refunds      int64     // refunds that the nodes owe
+	OldestRefund time.Time // when the oldest of them was found
+	Withheld     int64     // refunds that are left to staff
+}
+
+// IdempotencyKey returns the idempotency key of any payment attempt. Providers remember it, so its form must never change.
+func IdempotencyKey(checkout string, attempt int) string {
+	return "cartd_" + checkout + "_" + strconv.Itoa(attempt)
+}
