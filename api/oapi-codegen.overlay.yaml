@@ -56,5 +56,7 @@ actions:
     remove: true
   - target: $.components.schemas['CatalogRequest', 'CatalogRequestItem', 'CatalogResponse', 'CatalogItem', 'QuoteRequest', 'QuoteResponse']
     remove: true
+  - target: $.components.schemas['PaymentRequest', 'PaymentResponse']
+    remove: true
   - target: $.components.schemas['ShopPrice', 'ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
     remove: true

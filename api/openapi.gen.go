@@ -58,6 +58,15 @@ const (
 	OperationTypeSet       OperationType = "set"
 )
 
+// Defines values for PaymentResultStatus.
+const (
+	PaymentResultStatusActionRequired PaymentResultStatus = "action-required"
+	PaymentResultStatusClosed         PaymentResultStatus = "closed"
+	PaymentResultStatusCompleted      PaymentResultStatus = "completed"
+	PaymentResultStatusProcessing     PaymentResultStatus = "processing"
+	PaymentResultStatusUnpaid         PaymentResultStatus = "unpaid"
+)
+
 // Defines values for PaymentState.
 const (
 	PaymentStateCancelled PaymentState = "cancelled"
@@ -357,8 +366,8 @@ type Checkout struct {
 	// in webhooks.
 	OtherPayments []Payment `json:"other_payments,omitempty"`
 
-	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
-	// neither `idempotency_key` nor `reference`.
+	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
+	// `idempotency_key`, `reference` or `managed`.
 	Payment *Payment `json:"payment,omitempty"`
 
 	// PrivateMetadata Key-value pairs from your back end. Shown only to `storefront` and `admin` keys sent as `Bearer`, and in webhooks.
@@ -427,6 +436,13 @@ type CheckoutList struct {
 
 	// NextCursor The `cursor` for the next page, or `null` on the last page.
 	NextCursor *string `json:"next_cursor"`
+}
+
+// CheckoutPay The parameters for paying for a checkout. `null` is the same as omitting a field.
+type CheckoutPay struct {
+	// Fields The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
+	// cartd passes them to the payment endpoint's `create`, and does not store them.
+	Fields map[string]string `json:"fields,omitempty"`
 }
 
 // CheckoutState The state of a checkout.
@@ -1073,14 +1089,17 @@ type OperationResults struct {
 // OperationType The type of an operation.
 type OperationType string
 
-// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
-// neither `idempotency_key` nor `reference`.
+// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
+// `idempotency_key`, `reference` or `managed`.
 type Payment struct {
 	// Attempt The number of the attempt, starting at 1.
 	Attempt int `json:"attempt"`
 
 	// IdempotencyKey The key to give to the payment provider.
 	IdempotencyKey *string `json:"idempotency_key,omitempty"`
+
+	// Managed `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.
+	Managed *bool `json:"managed,omitempty"`
 
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string   `json:"reference,omitempty"`
@@ -1105,6 +1124,9 @@ type PaymentAttempt struct {
 
 	// IdempotencyKey The key to give to the payment provider. Each attempt has its own.
 	IdempotencyKey string `json:"idempotency_key"`
+
+	// Managed `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.
+	Managed *bool `json:"managed,omitempty"`
 
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
@@ -1132,6 +1154,38 @@ type PaymentPatch struct {
 	// Reference The provider's ID for the payment, 1 to 255 bytes.
 	Reference string `json:"reference"`
 }
+
+// PaymentResult The result of `pay` or `settle`.
+type PaymentResult struct {
+	// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
+	//
+	// Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
+	// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
+	// are set.
+	Checkout Checkout `json:"checkout"`
+
+	// Message The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional.
+	Message *string `json:"message,omitempty"`
+
+	// Status - `completed`: the checkout is sold.
+	// - `action-required`: the shopper can pay at `url`.
+	// - `processing`: a payment is pending. Call `settle` again in a few seconds.
+	// - `unpaid`: no payment is pending, and the checkout can be paid.
+	// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+	Status PaymentResultStatus `json:"status"`
+
+	// URL The provider's page. Present only with `action-required`.
+	//
+	// Example: https://pay.example/cs_1
+	URL *string `json:"url,omitempty"`
+}
+
+// PaymentResultStatus - `completed`: the checkout is sold.
+// - `action-required`: the shopper can pay at `url`.
+// - `processing`: a payment is pending. Call `settle` again in a few seconds.
+// - `unpaid`: no payment is pending, and the checkout can be paid.
+// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+type PaymentResultStatus string
 
 // PaymentState The state of a payment attempt.
 //

@@ -36,8 +36,10 @@ tags:
   - {name: checkouts, description: 'Sell exactly what the shopper saw, at most once.'}
   - name: payments
     description: |
-      Start a payment attempt before you ask your payment provider for the money. While the attempt is pending, its
-      checkout is guaranteed to complete.
+      With a payment endpoint (`--payment-url`), call `pay` and `settle`, and cartd takes the checkout to a paid order.
+
+      Otherwise, start a payment attempt before you ask your payment provider for the money. While the attempt is pending,
+      its checkout is guaranteed to complete.
   - {name: node, description: 'Health checks for load balancers, and this document.'}
 security:
   - CartToken: []
@@ -1154,6 +1156,92 @@ paths:
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/checkouts/{checkout_id}/pay:
+    parameters:
+      - $ref: '#/components/parameters/CheckoutID'
+    post:
+      operationId: PayCheckout
+      tags: [payments]
+      summary: Pay for a checkout
+      description: |
+        Starts or continues a payment through the shop's payment endpoint (`--payment-url`). If the `status` is
+        `action-required`, send the shopper to `url`, and call `settle` when they return. cartd completes the checkout once
+        it is paid, even if the shopper never returns. Requires the same access as canceling the checkout.
+
+        The request is safe to repeat: with the same `fields`, it returns the page of the pending payment. With other
+        `fields`, or for another checkout of the cart, it cancels that payment and starts a new one.
+
+        The response is 409 `payment-pending` if a back end's attempt is pending, or if another checkout's payment can no
+        longer be canceled. It is 409 `hold-unavailable` if a hold does not fit. It is 429 once the checkout has had 10
+        payments or 50 attempts; cancel it then, and open another.
+
+        The response can take 25 seconds.
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CheckoutPay'}
+            example: {fields: {terms: 'on'}}
+      responses:
+        '200':
+          description: What to do next, and the checkout.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PaymentResult'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/checkouts/{checkout_id}/settle:
+    parameters:
+      - $ref: '#/components/parameters/CheckoutID'
+    post:
+      operationId: SettleCheckout
+      tags: [payments]
+      summary: Check a checkout's payment
+      description: |
+        Asks the shop's payment endpoint about the payments that `pay` started, and completes the checkout if one is paid.
+        It never starts a payment. Call it when the shopper returns from the provider's page, and again every few seconds
+        while the `status` is `processing`. Requires the same access as canceling the checkout. The request has no body.
+
+        With a `storefront` key, it also checks the payments that had failed. Call it so when your provider's webhook
+        reports a change. Without a key, the request may wait, because a node asks about a checkout only once a second.
+
+        The response can take 25 seconds.
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: What to do next, and the checkout.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PaymentResult'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/checkouts/{checkout_id}/payments:
     parameters:
       - $ref: '#/components/parameters/CheckoutID'
@@ -1894,6 +1982,46 @@ x-webhooks:
                   - {type: tax, label: VAT 19%, amount: 481, included: true}
                 shipping_options: [{id: standard, label: Standard, amount: 490}, {id: express, label: Express, amount: 1200}]
         4XX: {description: 'Any other status, including a redirect, counts as no response.'}
+  payment:
+    post:
+      operationId: HandlePayment
+      tags: [payments]
+      summary: Create, look up, cancel or refund a payment
+      description: |
+        cartd posts to `--payment-url` to manage a payment on your provider's hosted page. Perform the `action`, and return
+        the payment's `state` after it. Return `{}` for an action that you do not know.
+
+        cartd sends `create` at most once for each attempt. Its response can be lost, so `create` must not charge, send a
+        link or issue an invoice. Take orders only from the `checkout.completed` event. The other actions may repeat and
+        overlap.
+
+        A response counts as no response if it exceeds 1 MiB or 10 seconds, or breaks a rule of `PaymentResponse`. After
+        `create`, the attempt then fails. After any other action, cartd asks again later.
+      security: []
+      parameters:
+        - $ref: '#/components/parameters/WebhookID'
+        - $ref: '#/components/parameters/WebhookTimestamp'
+        - $ref: '#/components/parameters/WebhookSignature'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PaymentRequest'}
+            example:
+              type: payment
+              action: status
+              checkout_id: p3Xk0mJ1RZ6uYw8dTq2LbA
+              attempt: 1
+              idempotency_key: cartd_p3Xk0mJ1RZ6uYw8dTq2LbA_1
+              reference: cs_1
+      responses:
+        '200':
+          description: The payment after the action.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PaymentResponse'}
+              example: {state: open, reference: cs_1, url: 'https://pay.example/cs_1'}
+        4XX: {description: 'Any other status, including a redirect, counts as no response.'}
   event:
     post:
       operationId: ReceiveEvent
@@ -2561,6 +2689,7 @@ components:
           tickets.
         - 50,000 new carts and 256 MiB of writes per day, where an IPv6 /56 network counts as one address. Both quotas
           refill evenly over the day. Reads, quotes, tickets and `DELETE` requests are exempt.
+        - 500 payment attempts per day through `pay`, counted in the same way. Continuing a payment is exempt.
         - A burst of 16 MiB of the node's web pages and this document, which refills within 10 seconds.
 
         The server closes the connection of a client that does not read its responses. An HTTP/2 connection carries up
@@ -2611,7 +2740,8 @@ components:
         - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
         - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
         - `checkout-unavailable`: the ledger is not configured, did not respond in time, or might have lost the checkout
-          and is awaiting a restore. Retry the request.
+          and is awaiting a restore. Retry the request. For `pay` and `settle`, it also means that the shop's payment
+          endpoint is not configured, or did not return a valid response in time.
         - `pricing-unavailable`: a checkout cannot open because the shop's catalog or quote endpoint did not return a
           valid response in time.
       headers:
@@ -3584,8 +3714,8 @@ components:
 
     Payment:
       description: |
-        A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
-        neither `idempotency_key` nor `reference`.
+        A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
+        `idempotency_key`, `reference` or `managed`.
       type: object
       required: [attempt, state, started_at]
       properties:
@@ -3594,6 +3724,7 @@ components:
         idempotency_key: {description: The key to give to the payment provider., type: string}
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
         started_at: {type: string, format: date-time}
+        managed: {description: '`true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.', type: boolean}
 
     PaymentAttempt:
       description: One attempt to collect a checkout's total.
@@ -3605,7 +3736,42 @@ components:
         idempotency_key: {description: The key to give to the payment provider. Each attempt has its own., type: string}
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
         started_at: {description: '`null` if a node of release 0.3.0 started the next attempt.', type: string, format: date-time, nullable: true}
+        managed: {description: '`true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.', type: boolean}
         total: {$ref: '#/components/schemas/Money'}
+
+    CheckoutPay:
+      description: The parameters for paying for a checkout. `null` is the same as omitting a field.
+      type: object
+      additionalProperties: false
+      properties:
+        fields:
+          description: |
+            The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
+            cartd passes them to the payment endpoint's `create`, and does not store them.
+          x-go-type: map[string]string
+          x-go-type-skip-optional-pointer: true
+          type: object
+          nullable: true
+          maxProperties: 20
+          additionalProperties: {type: string, maxLength: 4096}
+
+    PaymentResult:
+      description: The result of `pay` or `settle`.
+      type: object
+      required: [status, checkout]
+      properties:
+        status:
+          description: |
+            - `completed`: the checkout is sold.
+            - `action-required`: the shopper can pay at `url`.
+            - `processing`: a payment is pending. Call `settle` again in a few seconds.
+            - `unpaid`: no payment is pending, and the checkout can be paid.
+            - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+          type: string
+          enum: [completed, action-required, processing, unpaid, closed]
+        url: {description: "The provider's page. Present only with `action-required`.", type: string, example: 'https://pay.example/cs_1'}
+        message: {description: "The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional.", type: string}
+        checkout: {$ref: '#/components/schemas/Checkout'}
 
     PaymentPatch:
       description: The changes to a payment attempt.
@@ -4119,6 +4285,72 @@ components:
             `back_end_price` or is not for sale is ignored.
           type: array
           items: {$ref: '#/components/schemas/ShopPrice'}
+
+    PaymentRequest:
+      description: A request to the shop's payment endpoint. Every action except `check` has `checkout_id`, `attempt` and `idempotency_key`.
+      type: object
+      required: [type, action]
+      properties:
+        type: {type: string, enum: [payment]}
+        action:
+          description: |
+            - `create`: create a payment for `amount`, or refuse it.
+            - `status`: look up the payment.
+            - `cancel`: keep the payment from taking money, if that is still possible. Never refund it.
+            - `refund`: return the money, because the payment bought nothing.
+            - `check`: do nothing. `cartd check` sends it.
+
+            Later releases may add actions.
+          type: string
+          example: create
+        checkout_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        attempt: {description: 'The number of the attempt, starting at 1.', type: integer, minimum: 1}
+        idempotency_key: {description: The key to give to the payment provider. Each attempt has its own., type: string}
+        reference: {description: 'With `status`, `cancel` and `refund`: the reference that `create` returned.', type: string}
+        checkout: {$ref: '#/components/schemas/Checkout'}
+        amount:
+          description: "With `create`, which also has `checkout`: its total in major units, with as many decimals as ISO 4217 gives the currency."
+          type: string
+          pattern: '^[0-9]+(\.[0-9]+)?$'
+          example: '14.00'
+        fields:
+          description: 'With `create`: the `fields` of `pay`, or `{}`. They come from the shopper, so check them.'
+          type: object
+          additionalProperties: {type: string}
+        client_address: {description: 'With `create`: the IP address of the caller of `pay`, if it is known.', type: string, example: 192.0.2.7}
+
+    PaymentResponse:
+      description: |
+        The response of the shop's payment endpoint. `null` and `""` are the same as omitting a field. Unknown fields are
+        ignored, and so are fields that do not belong to the state.
+      type: object
+      properties:
+        state:
+          description: |
+            Required after `create`, `status`, `cancel` and `refund`. After `refund`, it must be `processing` or `failed`.
+
+            - `open`: the shopper can still pay.
+            - `processing`: the provider will decide soon.
+            - `paid`: the shop accepts the order.
+            - `failed`: the payment holds no money, because it was refused, declined, canceled or refunded, or has expired.
+          type: string
+          enum: [open, processing, paid, failed]
+        reference:
+          description: |
+            The provider's ID for the payment, up to 255 bytes. Required after `create`, unless the state is `failed`. After
+            other actions it is optional, and must be that of the request.
+          type: string
+          nullable: true
+          maxLength: 255
+        url:
+          description: |
+            The provider's page, up to 8,192 bytes. Required with `open`, except after `cancel`. It must use HTTPS, unless its
+            host is a loopback address or the node has `--allow-http`.
+          type: string
+          nullable: true
+          maxLength: 8192
+        order_id: {description: 'With `paid`: your own ID for the order, up to 255 bytes. Return the same one each time.', type: string, nullable: true, maxLength: 255}
+        message: {description: 'With `failed`: plain text for the shopper, up to 1,000 characters.', type: string, nullable: true, maxLength: 1000}
 
     ShopPrice:
       description: The unit price of a line for this customer, country or quantity.

@@ -105,5 +105,9 @@ func appendPaymentFields(b []byte, p *checkout.Payment) []byte {
 		b = appendString(append(b, `,"idempotency_key":`...), p.IdempotencyKey)
 		b = appendNonEmpty(append(b, `,"reference":`...), p.Reference)
 	}
-	return appendTimeOrNull(append(b, `,"started_at":`...), p.StartedAt.UTC())
+	b = appendTimeOrNull(append(b, `,"started_at":`...), p.StartedAt.UTC())
+	if p.Managed {
+		b = append(b, `,"managed":true`...)
+	}
+	return b
 }

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,8 +20,8 @@ const (
 	// idleTimeout is how long an attempt may go without receiving data. A working node responds within 3 s, and a node
 	// that lost power never responds.
 	idleTimeout = 10 * time.Second
-	// quoteTimeout replaces idleTimeout if the node may wait for the shop's endpoints, which can take 22 s.
-	quoteTimeout = 30 * time.Second
+	// shopTimeout replaces idleTimeout if the node may wait for the shop's endpoints, which can take 25 s.
+	shopTimeout = 30 * time.Second
 	// maxResponseSize is the maximum size of a response body, in bytes. A cart of 10,000 lines is smaller.
 	maxResponseSize = 64 << 20
 	// problemPrefix precedes the name in the type of every cartd problem.
@@ -31,9 +33,8 @@ const (
 func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	timeout := idleTimeout
-	quotes := strings.HasSuffix(r.URL.Path, "/quote") || strings.HasSuffix(r.URL.Path, "/checkout")
-	if r.Method == http.MethodPost && quotes {
-		timeout = quoteTimeout
+	if waitsForShop(r) {
+		timeout = shopTimeout
 	}
 	idle := time.AfterFunc(timeout, func() { cancel(errIdleTimeout) })
 	defer idle.Stop()
@@ -58,6 +59,11 @@ func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, body, responseError(r, response, body)
+}
+
+// waitsForShop reports whether the node may wait for the shop's quote or payment endpoint before it responds to r.
+func waitsForShop(r *http.Request) bool {
+	return r.Method == http.MethodPost && slices.Contains([]string{"quote", "checkout", "pay", "settle"}, path.Base(r.URL.Path))
 }
 
 var errIdleTimeout = errors.New("no data received")

@@ -240,6 +240,59 @@ func (c *ClientWithResponses) EraseCheckoutWithResponse(ctx context.Context, che
 	return response, nil
 }
 
+// PayCheckoutResponse is the response of [ClientWithResponses.PayCheckoutWithResponse].
+type PayCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *PaymentResult
+}
+
+// Status returns HTTPResponse.Status.
+func (r PayCheckoutResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r PayCheckoutResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// PayCheckoutWithResponse Pay for a checkout
+//
+// Starts or continues a payment through the shop's payment endpoint (`--payment-url`). If the `status` is
+// `action-required`, send the shopper to `url`, and call `settle` when they return. cartd completes the checkout once
+// it is paid, even if the shopper never returns. Requires the same access as canceling the checkout.
+//
+// The request is safe to repeat: with the same `fields`, it returns the page of the pending payment. With other
+// `fields`, or for another checkout of the cart, it cancels that payment and starts a new one.
+//
+// The response is 409 `payment-pending` if a back end's attempt is pending, or if another checkout's payment can no
+// longer be canceled. It is 409 `hold-unavailable` if a hold does not fit. It is 429 once the checkout has had 10
+// payments or 50 attempts; cancel it then, and open another.
+//
+// The response can take 25 seconds.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/pay (the `PayCheckout` operationId).
+func (c *ClientWithResponses) PayCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, body CheckoutPay, reqEditors ...RequestEditorFn) (*PayCheckoutResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "POST", expand("/v1/checkouts/%s/pay", checkoutID), body, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &PayCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PaymentResult
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
 // StartPaymentResponse is the response of [ClientWithResponses.StartPaymentWithResponse].
 type StartPaymentResponse struct {
 	Body         []byte
@@ -381,6 +434,53 @@ func (c *ClientWithResponses) FailPaymentWithResponse(ctx context.Context, check
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest PaymentAttempt
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// SettleCheckoutResponse is the response of [ClientWithResponses.SettleCheckoutWithResponse].
+type SettleCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *PaymentResult
+}
+
+// Status returns HTTPResponse.Status.
+func (r SettleCheckoutResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r SettleCheckoutResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// SettleCheckoutWithResponse Check a checkout's payment
+//
+// Asks the shop's payment endpoint about the payments that `pay` started, and completes the checkout if one is paid.
+// It never starts a payment. Call it when the shopper returns from the provider's page, and again every few seconds
+// while the `status` is `processing`. Requires the same access as canceling the checkout. The request has no body.
+//
+// With a `storefront` key, it also checks the payments that had failed. Call it so when your provider's webhook
+// reports a change. Without a key, the request may wait, because a node asks about a checkout only once a second.
+//
+// The response can take 25 seconds.
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/settle (the `SettleCheckout` operationId).
+func (c *ClientWithResponses) SettleCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*SettleCheckoutResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "POST", expand("/v1/checkouts/%s/settle", checkoutID), nil, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &SettleCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PaymentResult
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

@@ -63,6 +63,8 @@ actions:
     remove: true
   - target: $.components.schemas['CatalogRequest', 'CatalogRequestItem', 'CatalogResponse', 'CatalogItem', 'QuoteRequest', 'QuoteResponse']
     remove: true
+  - target: $.components.schemas['PaymentRequest', 'PaymentResponse']
+    remove: true
   - target: $.components.schemas['ShopPrice', 'ShopAdjustment', 'ShopShippingOption', 'ShopMessage', 'WebhookEvent', 'CheckoutWebhook', 'CartWebhook']
     remove: true
   # A body would change the signatures of released methods. Callers add it with Opening or SelectLines.

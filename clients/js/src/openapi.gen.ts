@@ -656,6 +656,76 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/checkouts/{checkout_id}/pay": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The ID of the checkout. A malformed ID returns 404, like an unknown ID.
+                 * @example p3Xk0mJ1RZ6uYw8dTq2LbA
+                 */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Pay for a checkout
+         * @description Starts or continues a payment through the shop's payment endpoint (`--payment-url`). If the `status` is
+         *     `action-required`, send the shopper to `url`, and call `settle` when they return. cartd completes the checkout once
+         *     it is paid, even if the shopper never returns. Requires the same access as canceling the checkout.
+         *
+         *     The request is safe to repeat: with the same `fields`, it returns the page of the pending payment. With other
+         *     `fields`, or for another checkout of the cart, it cancels that payment and starts a new one.
+         *
+         *     The response is 409 `payment-pending` if a back end's attempt is pending, or if another checkout's payment can no
+         *     longer be canceled. It is 409 `hold-unavailable` if a hold does not fit. It is 429 once the checkout has had 10
+         *     payments or 50 attempts; cancel it then, and open another.
+         *
+         *     The response can take 25 seconds.
+         */
+        post: operations["PayCheckout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checkouts/{checkout_id}/settle": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The ID of the checkout. A malformed ID returns 404, like an unknown ID.
+                 * @example p3Xk0mJ1RZ6uYw8dTq2LbA
+                 */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check a checkout's payment
+         * @description Asks the shop's payment endpoint about the payments that `pay` started, and completes the checkout if one is paid.
+         *     It never starts a payment. Call it when the shopper returns from the provider's page, and again every few seconds
+         *     while the `status` is `processing`. Requires the same access as canceling the checkout. The request has no body.
+         *
+         *     With a `storefront` key, it also checks the payments that had failed. Call it so when your provider's webhook
+         *     reports a change. Without a key, the request may wait, because a node asks about a checkout only once a second.
+         *
+         *     The response can take 25 seconds.
+         */
+        post: operations["SettleCheckout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/checkouts/{checkout_id}/payments": {
         parameters: {
             query?: never;
@@ -1826,8 +1896,8 @@ export interface components {
          */
         PaymentState: "pending" | "completed" | "failed" | "cancelled" | "expired";
         /**
-         * @description A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
-         *     neither `idempotency_key` nor `reference`.
+         * @description A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
+         *     `idempotency_key`, `reference` or `managed`.
          */
         Payment: {
             /** @description The number of the attempt, starting at 1. */
@@ -1839,6 +1909,8 @@ export interface components {
             reference?: string | null;
             /** Format: date-time */
             started_at: string;
+            /** @description `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent. */
+            managed?: boolean;
         };
         /** @description One attempt to collect a checkout's total. */
         PaymentAttempt: {
@@ -1854,7 +1926,39 @@ export interface components {
              * @description `null` if a node of release 0.3.0 started the next attempt.
              */
             started_at: string | null;
+            /** @description `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent. */
+            managed?: boolean;
             total: components["schemas"]["Money"];
+        };
+        /** @description The parameters for paying for a checkout. `null` is the same as omitting a field. */
+        CheckoutPay: {
+            /**
+             * @description The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
+             *     cartd passes them to the payment endpoint's `create`, and does not store them.
+             */
+            fields?: {
+                [key: string]: string;
+            } | null;
+        };
+        /** @description The result of `pay` or `settle`. */
+        PaymentResult: {
+            /**
+             * @description - `completed`: the checkout is sold.
+             *     - `action-required`: the shopper can pay at `url`.
+             *     - `processing`: a payment is pending. Call `settle` again in a few seconds.
+             *     - `unpaid`: no payment is pending, and the checkout can be paid.
+             *     - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+             * @enum {string}
+             */
+            status: "completed" | "action-required" | "processing" | "unpaid" | "closed";
+            /**
+             * @description The provider's page. Present only with `action-required`.
+             * @example https://pay.example/cs_1
+             */
+            url?: string;
+            /** @description The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional. */
+            message?: string;
+            checkout: components["schemas"]["Checkout"];
         };
         /** @description The changes to a payment attempt. */
         PaymentPatch: {
@@ -2243,6 +2347,74 @@ export interface components {
              *     `back_end_price` or is not for sale is ignored.
              */
             prices?: components["schemas"]["ShopPrice"][];
+        };
+        /** @description A request to the shop's payment endpoint. Every action except `check` has `checkout_id`, `attempt` and `idempotency_key`. */
+        PaymentRequest: {
+            /** @enum {string} */
+            type: "payment";
+            /**
+             * @description - `create`: create a payment for `amount`, or refuse it.
+             *     - `status`: look up the payment.
+             *     - `cancel`: keep the payment from taking money, if that is still possible. Never refund it.
+             *     - `refund`: return the money, because the payment bought nothing.
+             *     - `check`: do nothing. `cartd check` sends it.
+             *
+             *     Later releases may add actions.
+             * @example create
+             */
+            action: string;
+            checkout_id?: string;
+            /** @description The number of the attempt, starting at 1. */
+            attempt?: number;
+            /** @description The key to give to the payment provider. Each attempt has its own. */
+            idempotency_key?: string;
+            /** @description With `status`, `cancel` and `refund`: the reference that `create` returned. */
+            reference?: string;
+            checkout?: components["schemas"]["Checkout"];
+            /**
+             * @description With `create`, which also has `checkout`: its total in major units, with as many decimals as ISO 4217 gives the currency.
+             * @example 14.00
+             */
+            amount?: string;
+            /** @description With `create`: the `fields` of `pay`, or `{}`. They come from the shopper, so check them. */
+            fields?: {
+                [key: string]: string;
+            };
+            /**
+             * @description With `create`: the IP address of the caller of `pay`, if it is known.
+             * @example 192.0.2.7
+             */
+            client_address?: string;
+        };
+        /**
+         * @description The response of the shop's payment endpoint. `null` and `""` are the same as omitting a field. Unknown fields are
+         *     ignored, and so are fields that do not belong to the state.
+         */
+        PaymentResponse: {
+            /**
+             * @description Required after `create`, `status`, `cancel` and `refund`. After `refund`, it must be `processing` or `failed`.
+             *
+             *     - `open`: the shopper can still pay.
+             *     - `processing`: the provider will decide soon.
+             *     - `paid`: the shop accepts the order.
+             *     - `failed`: the payment holds no money, because it was refused, declined, canceled or refunded, or has expired.
+             * @enum {string}
+             */
+            state?: "open" | "processing" | "paid" | "failed";
+            /**
+             * @description The provider's ID for the payment, up to 255 bytes. Required after `create`, unless the state is `failed`. After
+             *     other actions it is optional, and must be that of the request.
+             */
+            reference?: string | null;
+            /**
+             * @description The provider's page, up to 8,192 bytes. Required with `open`, except after `cancel`. It must use HTTPS, unless its
+             *     host is a loopback address or the node has `--allow-http`.
+             */
+            url?: string | null;
+            /** @description With `paid`: your own ID for the order, up to 255 bytes. Return the same one each time. */
+            order_id?: string | null;
+            /** @description With `failed`: plain text for the shopper, up to 1,000 characters. */
+            message?: string | null;
         };
         /** @description The unit price of a line for this customer, country or quantity. */
         ShopPrice: {
@@ -2801,6 +2973,7 @@ export interface components {
          *       tickets.
          *     - 50,000 new carts and 256 MiB of writes per day, where an IPv6 /56 network counts as one address. Both quotas
          *       refill evenly over the day. Reads, quotes, tickets and `DELETE` requests are exempt.
+         *     - 500 payment attempts per day through `pay`, counted in the same way. Continuing a payment is exempt.
          *     - A burst of 16 MiB of the node's web pages and this document, which refills within 10 seconds.
          *
          *     The server closes the connection of a client that does not read its responses. An HTTP/2 connection carries up
@@ -2863,7 +3036,8 @@ export interface components {
          *     - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
          *     - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
          *     - `checkout-unavailable`: the ledger is not configured, did not respond in time, or might have lost the checkout
-         *       and is awaiting a restore. Retry the request.
+         *       and is awaiting a restore. Retry the request. For `pay` and `settle`, it also means that the shop's payment
+         *       endpoint is not configured, or did not return a valid response in time.
          *     - `pricing-unavailable`: a checkout cannot open because the shop's catalog or quote endpoint did not return a
          *       valid response in time.
          */
@@ -5129,6 +5303,108 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CheckoutNotFound"];
             422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    PayCheckout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /**
+                 * @description The ID of the checkout. A malformed ID returns 404, like an unknown ID.
+                 * @example p3Xk0mJ1RZ6uYw8dTq2LbA
+                 */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "fields": {
+                 *         "terms": "on"
+                 *       }
+                 *     }
+                 */
+                "application/json": components["schemas"]["CheckoutPay"];
+            };
+        };
+        responses: {
+            /** @description What to do next, and the checkout. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PaymentResult"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CheckoutNotFound"];
+            409: components["responses"]["CheckoutConflict"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    SettleCheckout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /**
+                 * @description The ID of the checkout. A malformed ID returns 404, like an unknown ID.
+                 * @example p3Xk0mJ1RZ6uYw8dTq2LbA
+                 */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description What to do next, and the checkout. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PaymentResult"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CheckoutNotFound"];
+            409: components["responses"]["CheckoutConflict"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
