@@ -20,6 +20,9 @@ const (
 	// The delay between attempts doubles from minBackoff to maxBackoff. It is jittered so that clients that failed
 	// together do not retry together.
 	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
+	// overloadJitter is the range of the jitter after an overloaded node's Retry-After. Such a node refuses many clients
+	// at once, and the first backoffs are too short to spread them.
+	overloadJitter = time.Second
 )
 
 // A Session sends one client's requests for one cart: a cart that it creates, the cart whose Token it has, or a
@@ -54,8 +57,8 @@ type Session struct {
 // rejects the request, Do returns a [*Problem].
 //
 // Do retries after network errors and temporary failures, including load balancer errors, for as long as
-// [Session.Patience] allows. It honors Retry-After, and returns immediately if that delay exceeds the remaining time. A
-// request that has a body but no GetBody is sent only once.
+// [Session.Patience] allows. It waits for Retry-After plus some jitter, and returns immediately if Retry-After exceeds the
+// remaining time. A request that has a body but no GetBody is sent only once.
 //
 // If a write fails without a definite response from the server, it may still have been applied.
 func (s *Session) Do(r *http.Request) (*http.Response, error) {
@@ -102,7 +105,7 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		if !temporary || !outlasts(retryCtx, delay) || !repeatable(r) {
 			return nil, err
 		}
-		if !sleep(retryCtx, delay+backoff/2+mathrand.N(backoff/2)) {
+		if !sleep(retryCtx, delay+jitter(backoff, err)) {
 			if cause := context.Cause(r.Context()); cause != nil {
 				return nil, fmt.Errorf("%w; previous error: %w", cause, err)
 			}
@@ -114,6 +117,14 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		problem := problemName(err)
 		previous, maybeApplied = err, maybeApplied || problem == "" || problem == "not-durable"
 	}
+}
+
+// jitter returns the random part of the delay after an attempt that failed with err.
+func jitter(backoff time.Duration, err error) time.Duration {
+	if problemName(err) == "overloaded" {
+		return mathrand.N(overloadJitter)
+	}
+	return backoff/2 + mathrand.N(backoff/2)
 }
 
 // retryContext returns a context that is done when Do should stop retrying.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -111,6 +112,32 @@ func TestSessionRetries(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Clients that an overloaded node refuses together retry apart, never early, and with their cart's credentials.
+func TestSessionUnderOverload(t *testing.T) {
+	refusal := reply{503, `{"type":"/problems/overloaded","detail":"Busy."}`, header("Retry-After", "1")}
+	synctest.Test(t, func(t *testing.T) {
+		var firstRetries []time.Duration
+		for range 100 {
+			server := &scriptedServer{list: []reply{refusal}}
+			session := &Session{HTTP: server, Token: "token", Context: "before"}
+			carts := &Client{Server: "http://cartd.example/", Client: session}
+			_, err := (&ClientWithResponses{carts}).AddLineItemWithResponse(t.Context(), "x", LineItemAdd{SKU: "A"})
+			if problemName(err) != "overloaded" || session.Token != "token" || session.Context != "before" {
+				t.Fatalf("got error %v and session %+v, want the refusal and an unchanged session", err, session)
+			}
+			for i, retry := range server.got[1:] {
+				if pause := retry.at - server.got[i].at; pause < time.Second {
+					t.Fatalf("retried after %v, want at least 1s", pause)
+				}
+			}
+			firstRetries = append(firstRetries, server.got[1].at)
+		}
+		if spread := slices.Max(firstRetries) - slices.Min(firstRetries); spread < time.Second/2 {
+			t.Errorf("the first retries are within %v, want them spread over about 1s", spread)
+		}
+	})
 }
 
 // A session tracks the cart that it created, and each write gets its own idempotency key.

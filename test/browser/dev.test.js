@@ -239,6 +239,15 @@ inBrowser('the shop links to the back office, which needs no key', { expected: /
   await page.getByRole('table').or(page.getByText('No orders yet')).waitFor();
 });
 
+inBrowser('a linked cart opens although an overloaded node refuses its first read', { expected: /\b503\b/ }, async (page) => {
+  const line_items = [{ sku: 'LINKED', title: 'Linked lamp', unit_price: { amount: 100, currency: 'EUR' } }];
+  const { id } = await (await page.request.post('/v1/carts', { data: { currency: 'EUR', line_items } })).json();
+  const refusal = { status: 503, headers: { 'Retry-After': '1' }, json: { type: '/problems/overloaded' } };
+  await page.route(`**/v1/carts/${id}`, (route) => route.fulfill(refusal), { times: 1 });
+  await page.goto(`/?cart=${id}`);
+  await expectText(cart(page), /Linked lamp/);
+});
+
 inBrowser('the custom elements take an order, beside their snippet', { permissions: ['clipboard-read', 'clipboard-write'] }, async (page) => {
   await page.goto('/');
   await page.getByRole('link', { name: 'Get a cart for your own site' }).click();

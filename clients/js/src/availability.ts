@@ -19,8 +19,9 @@ const fullQuery = 4000;
 /** Returns the status of each SKU. Long lists take several requests. */
 export function fetchAvailability(skus: Iterable<string>, options: AvailabilityOptions): Promise<Map<string, AvailabilityStatus>> {
   return collectAvailability(skus, options.currency, async (path) => {
-    const body = await bodyOf(await (options.fetch ?? fetch)(`${baseURL(options.url)}/v1${path}`, { signal: AbortSignal.timeout(10_000) }));
-    if (!body.items) throw errorOf(body);
+    const response = await (options.fetch ?? fetch)(`${baseURL(options.url)}/v1${path}`, { signal: AbortSignal.timeout(10_000) });
+    const body = await bodyOf(response);
+    if (!body.items) throw errorOf(body, response);
     return body;
   });
 }

@@ -4,7 +4,7 @@ import { sameIds, selectionIgnored } from './lines.js';
 import { sendOpening, type Opening } from './opening.js';
 import { isEdit, lineKey } from './overlay.js';
 import type { Purchases } from './purchases.js';
-import { bodyOf, closed, contextOf, errorOf, noResponse } from './request.js';
+import { bodyOf, closed, contextOf, errorOf, isOverload, noResponse } from './request.js';
 import type { QuoteOptions, Selection } from './selection.js';
 import type { Tab } from './tab.js';
 import type { CartKey, Checkout, CurrentCart, Money, Problem, Quote } from './types.js';
@@ -68,11 +68,11 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
       await purchases?.record(body);
       return body;
     }
-    if (!response || !body.type) throw errorOf(noResponse);
+    if (!response || !body.type) throw errorOf(noResponse, response);
     if (body.cart) await client.refresh({ cart: body.cart, context: contextOf(response) });
-    else void client.refresh(); // The cart may have been merged or deleted.
+    else if (!isOverload(body)) void client.refresh(); // The cart may have been merged or deleted.
     if (body.cart && body.quote) quotes.accept(body.quote, body.cart);
-    throw errorOf(body);
+    throw errorOf(body, response);
   };
 
   const keyFor = async (id: string) => (await purchases?.keyFor(id)) ?? client.key;

@@ -13,9 +13,6 @@ const copy = (value: object) => JSON.parse(JSON.stringify(value, (_, v) => (type
 
 const previewOf = ({ title, unit_price, image_url }: Preview): Preview => copy({ title, unit_price, image_url });
 
-/** Matches the codes that cannot be a segment of a URL's path: nothing, one or two dots, or half a surrogate pair. */
-const unsendableCode = /^\.{0,2}$|\p{Cs}/u;
-
 /** Queues a command, or rejects it at once if there is a `problem`. */
 export type Submit = (command: Command, preview?: Preview, problem?: Problem) => Promise<CurrentCart>;
 
@@ -25,7 +22,9 @@ export function commands(submit: Submit) {
 
   const issueCode = (type: Command['type'], text: string) => {
     const code = `${text ?? ''}`.trim();
-    return issue({ type, code }, undefined, unsendableCode.test(code) ? { type: '/problems/validation-failed', detail: 'This is not a discount code.' } : undefined);
+    // These cannot be a segment of a URL's path: nothing, one or two dots, or half a surrogate pair.
+    const unsendable = /^\.{0,2}$|\p{Cs}/u.test(code);
+    return issue({ type, code }, undefined, unsendable ? { type: '/problems/validation-failed', detail: 'This is not a discount code.' } : undefined);
   };
 
   return {

@@ -1,6 +1,6 @@
 // Subscribes to a cart's server-sent events.
 import type { CartClient } from './client.js';
-import { backoff, cartURL, retryAfterOf, type Requester } from './request.js';
+import { backoff, bodyOf, cartURL, retryAfterOf, type Requester } from './request.js';
 import type { Address, CartKey, Ticket } from './types.js';
 
 /** Passes the cart's events to `client` until `closed` aborts or the returned function is called. */
@@ -33,7 +33,7 @@ export function follow(client: CartClient, url: Address, request: Requester, clo
     if (!globalThis.EventSource) return retry();
     try {
       const response = await request({ method: 'POST', key, path: '/events/tickets' }, failures);
-      const { ticket }: Partial<Ticket> = await response.json();
+      const { ticket }: Partial<Ticket> = await bodyOf(response);
       if (!ticket || attempt !== attempts) return retry(retryAfterOf(response));
       events = new EventSource(`${cartURL(url, key)}/events?ticket=${ticket}`);
       events.onerror = () => retry();

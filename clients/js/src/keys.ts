@@ -1,7 +1,7 @@
 // Handles the `key` option for shops whose server chooses the cart.
 import type { CartClient, Options } from './client.js';
 import { cartReplaced, leaveCart, pendingOf, type Change } from './queue.js';
-import { errorOf, noResponse } from './request.js';
+import { errorOf, noResponse, sleep } from './request.js';
 import type { CartKey } from './types.js';
 
 export interface KeyOptions extends Options {
@@ -37,6 +37,6 @@ export async function requireResponse(client: CartClient) {
       client.close();
       throw errorOf(noResponse);
     }
-    await new Promise((resolve) => setTimeout(resolve, retryDelay));
+    await sleep(retryDelay);
   }
 }

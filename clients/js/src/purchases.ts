@@ -6,7 +6,7 @@
 import type { Identity } from './identity.js';
 import { leavesLines } from './lines.js';
 import { leaveCart, nextRound, pendingOf, type State } from './queue.js';
-import { bodyOf } from './request.js';
+import { bodyOf, errorOf, noResponse, withJitter, type Failure } from './request.js';
 import type { Tab } from './tab.js';
 import type { Checkout } from './types.js';
 
@@ -29,13 +29,15 @@ const sold = (checkout: Partial<Checkout>) => checkout.state === 'completed' || 
 export function trackPurchases({ client, access }: Tab, request: Identity['request']) {
   /** The context of the last empty cart whose checkouts were read. */
   let checked: string | undefined;
+  /** The `performance.now()` before which a failed read is not repeated. */
+  let retryAt = 0;
 
   const hasSale = async (state: State) => {
     for (const id of checkoutsOf(state)) {
       if (isPartial(state, id)) continue;
       const response = await request('GET', `/checkouts/${encodeURIComponent(id)}`, { 'Cart-Token': state.key!.token! });
       if (sold(await bodyOf(response))) return true;
-      if (!response.ok && response.status !== 404) throw new Error('the checkout is unavailable');
+      if (!response.ok && response.status !== 404) throw errorOf(noResponse, response);
     }
     return false;
   };
@@ -43,7 +45,7 @@ export function trackPurchases({ client, access }: Tab, request: Identity['reque
   const renew = async () => {
     const state = await access();
     if (state.receipt && !receiptOf(state)) await access((now) => ({ receipt: receiptOf(now) }));
-    if (!isEmptyGuestCart(state) || checked === state.context) return;
+    if (!isEmptyGuestCart(state) || checked === state.context || performance.now() < retryAt) return;
     checked = state.context;
     if (!(await hasSale(state))) return;
     await access(nextRound((now) => {
@@ -54,7 +56,10 @@ export function trackPurchases({ client, access }: Tab, request: Identity['reque
   };
 
   // After a failure, the next change or visit tries again.
-  const check = () => void renew().catch(() => (checked = undefined));
+  const check = () => void renew().catch((error?: Failure) => {
+    checked = undefined;
+    if (error?.retryAfter) retryAt = performance.now() + withJitter(error.retryAfter);
+  });
   client.addEventListener('change', check);
   check();
 

@@ -14,9 +14,6 @@ import type { CartKey, Command, CurrentCart, Preview, Problem, Refusal, Snapshot
 /** The maximum number of operations in one request. */
 export const maxOperations = 100;
 
-/** How long a cart is guaranteed to remember an operation id, in ms. */
-const retryWindow = 48 * 3600_000;
-
 export interface Entry {
   command: Command;
   /** When the command or its oldest replay was created, in Unix ms. */
@@ -57,6 +54,8 @@ export interface State {
   checkouts?: { cart: string; ids: string[]; partial?: string[] };
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */
   receipt?: { key: CartKey; ids: string[]; at: number };
+  /** For each kind of request that an overloaded node refused, the end of its `Retry-After` in Unix ms. */
+  retryAt?: Record<string, number>;
 }
 
 export const initial = (key?: CartKey, currency?: string): State =>
@@ -82,8 +81,9 @@ export const pendingOf = (state: State) => [...state.queue, ...editsOf(state)];
 /** Reports whether an entry is an edit that was made for another cart. */
 export const isStray = (entry: { command: Command; cart?: string }, key?: CartKey) => !!entry.cart && entry.cart !== key?.id;
 
-// A timestamp far in the future means that the clock was set back, so the age is unknown.
-export const recent = (entry: { at: number }) => Math.abs(Date.now() - entry.at) < retryWindow;
+// A cart is guaranteed to remember an operation id for 48 hours. A timestamp far in the future means that the clock was
+// set back, so the age is unknown.
+export const recent = (entry: { at: number }) => Math.abs(Date.now() - entry.at) < 48 * 3600_000;
 
 /**
  * Appends drafts to the queue and the edits. Their tab may be behind the store, for example after a dialog blocked it. Commands that

@@ -1,6 +1,6 @@
 // Requests quotes, and decides whether a quote belongs to the cart that the page shows.
 import type { CartClient } from './client.js';
-import { bodyOf, contextOf, errorOf, noResponse, type Requester } from './request.js';
+import { bodyOf, contextOf, errorOf, isOverload, noResponse, type Requester } from './request.js';
 import type { Cart, CurrentCart, Quote } from './types.js';
 
 /** Returns a string that changes with everything that can affect a quote, except prices. */
@@ -43,8 +43,8 @@ export function createQuotes(client: CartClient, request: Requester, saved: () =
       const response = await request({ method: 'POST', key, path: '/quote', context }).catch(() => {});
       const body = response && await bodyOf(response);
       if (!response?.ok || !body.quote) {
-        if (body?.type) void client.refresh(); // The cart may be gone, or its context lost.
-        throw errorOf(body?.type ? body : noResponse);
+        if (body?.type && !isOverload(body)) void client.refresh(); // The cart may be gone, or its context lost.
+        throw errorOf(body?.type ? body : noResponse, response);
       }
       const { quote, ...cart } = body;
       await client.refresh({ cart, context: contextOf(response) });

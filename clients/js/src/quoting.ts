@@ -2,7 +2,7 @@
 import type { CartClient } from './client.js';
 import { idsOf } from './lines.js';
 import { contentsOf } from './quote.js';
-import { backoff } from './request.js';
+import { backoff, isOverload, withJitter, type Failure } from './request.js';
 import type { CurrentLine, Quote } from './types.js';
 
 /**
@@ -56,8 +56,12 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
     if (quotable() && !loading && (!client.currentQuote || shopIsDown())) void request();
   };
 
-  const scheduleRetry = () => {
-    if (!signal.aborted && (failed || shopIsDown())) timer = setTimeout(retry, backoff(3 + failures++, 60_000));
+  /** A refusal costs a node little, and the shopper needs the total to buy, so the delay does not grow under overload. */
+  const delayAfter = ({ problem, retryAfter = 0 }: Partial<Failure> = {}) =>
+    (retryAfter && isOverload(problem) ? withJitter(retryAfter) : retryAfter + backoff(3 + failures++, 60_000));
+
+  const scheduleRetry = (error?: Failure) => {
+    if (!signal.aborted && (failed || shopIsDown())) timer = setTimeout(retry, delayAfter(error));
     else failures = 0;
   };
 
@@ -67,14 +71,14 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
     quoted = contents();
     loading = true;
     onStatus?.();
-    const succeeded = await client.quote().then(() => true, () => false);
+    const error = await client.quote().then(() => undefined, (error: Failure) => error);
     if (number === requests) {
       loading = false;
-      failed = !succeeded;
-      scheduleRetry();
+      failed = !!error;
+      scheduleRetry(error);
       onStatus?.();
     }
-    return succeeded ? client.currentQuote : undefined;
+    return error ? undefined : client.currentQuote;
   };
 
   let wasRetrying = client.retrying;

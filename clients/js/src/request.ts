@@ -5,7 +5,14 @@ export const baseURL = (url: Address) => (typeof url === 'string' ? url : url())
 
 export const cartURL = (url: Address, key?: CartKey) => `${baseURL(url)}/v1/carts${key ? `/${encodeURIComponent(key.id)}` : ''}`;
 
-export const errorOf = (problem: Problem) => Object.assign(new Error(problem.detail), { problem });
+/** An error of the client. `retryAfter` is the response's `Retry-After` in ms, or 0. */
+export type Failure = Error & { problem?: Problem; retryAfter?: number };
+
+export const errorOf = (problem: Problem, response?: Response | void): Failure =>
+  Object.assign(Error(problem.detail), { problem, retryAfter: retryAfterOf(response) });
+
+/** Reports whether a node refused a request because it has too many. Such a request had no effect. */
+export const isOverload = (problem?: Problem) => problem?.type === '/problems/overloaded';
 
 export const closed: Problem = { type: '/problems/client-closed', detail: 'The cart client is closed.' };
 
@@ -49,7 +56,12 @@ export const bodyOf = async (response: Response) =>
 export const contextOf = (response: Response) => response.headers.get('Cart-Context') ?? '';
 
 /** Returns the response's `Retry-After` in ms, or 0 if it has none. */
-export const retryAfterOf = (response: Response) => 1000 * Number(response.headers.get('Retry-After')) || 0;
+export const retryAfterOf = (response?: Response | void) => 1000 * Number(response?.headers.get('Retry-After')) || 0;
 
 /** Returns the exponential backoff in ms after `failures` failures. Jitter keeps pages from all retrying at once. */
 export const backoff = (failures: number, maxDelay: number) => Math.min(250 * 2 ** failures, maxDelay) * (1 - Math.random() / 2);
+
+/** Adds up to a second to a `Retry-After` in ms, so that pages that were refused together do not retry together. */
+export const withJitter = (retryAfter: number) => retryAfter + 1000 * Math.random();
+
+export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -6,20 +6,10 @@ import {
   acknowledge, attachCart, cartReplaced, editsOf, expired, isStray, leaveCart, maxOperations, nextBatch, pendingOf, recent, reject,
   type Change, type Edit, type Entry, type State,
 } from './queue.js';
-import { backoff, bodyOf, contextOf, retryAfterOf, type CartRequest, type Requester } from './request.js';
+import { backoff, bodyOf, contextOf, errorOf, withJitter, type CartRequest, type Failure, type Requester } from './request.js';
 import { withLock } from './store.js';
 import type { Cart, Command, Problem, Snapshot } from './types.js';
 
-/**
- * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
- * a backup is restored.
- */
-const contextAttempts = 5;
-
-/** The number of consecutive rejections by a proxy after which the sender checks whether a command is the cause. */
-const proxyAttempts = 3;
-
-const commandExpired: Problem = { type: '/problems/command-expired', detail: 'This change expired before it was saved.' };
 const noCart: Problem = { type: '/problems/cart-not-found', detail: 'There is no cart.' };
 
 /** Returns the request that applies an edit. */
@@ -29,9 +19,6 @@ const editRequest = ({ type, operation_id, code, changes }: Command): CartReques
     : { method: type === 'apply_code' ? 'PUT' : 'DELETE', operation_id, path: `/discount-codes/${encodeURIComponent(code!)}` };
 
 const operationsRequest = (operations: Command[]): CartRequest => ({ method: 'POST', path: '/operations', body: { operations } });
-
-/** Reports whether a slow or broken connection cut off the request body. Older nodes say so only in this fixed text. */
-const truncated = (problem: Problem) => problem.body_incomplete || problem.detail === 'The body ended early.';
 
 interface SenderOptions {
   request: Requester;
@@ -49,6 +36,15 @@ interface SenderOptions {
 }
 
 export function createSender({ request, name, currency, lazy, signal, hasCart, access, onAttempt }: SenderOptions) {
+  /**
+   * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
+   * a backup is restored.
+   */
+  const contextAttempts = 5;
+
+  /** The number of consecutive rejections by a proxy after which the sender checks whether a command is the cause. */
+  const proxyAttempts = 3;
+
   // These are variables because the names of an object's properties would take the minified core beyond its size limit.
 
   /** Whether there may be work that the last step did not see. */
@@ -70,8 +66,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   let blocked = 0;
   /** A context that the nodes keep rejecting. */
   let lostContext: string | undefined;
-  /** The last response's `Retry-After` in ms, or 0. */
-  let retryAfter = 0;
+  /** The `Retry-After` in ms that the sender is waiting for, if any. */
+  let retryAfter: number | undefined;
 
   /** Stores a change that follows from `state`. If that round has ended in the meantime, the cart is read again instead. */
   const settle = (state: State, change: Change) =>
@@ -85,7 +81,7 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   const step = async (): Promise<unknown> => {
     const state = await access();
     if (signal.aborted) return;
-    const { key, queue, cart } = state;
+    const { key, queue } = state;
     const pending = pendingOf(state);
     const edit = queue.length ? undefined : editsOf(state)[0];
 
@@ -94,7 +90,7 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       latestEvent = undefined;
       limit = maxOperations;
       if (event && event.cart.id === key?.id) {
-        if (event.cart.updated_at > (cart.updated_at ?? '')) return settle(state, () => event);
+        if (event.cart.updated_at > (state.cart.updated_at ?? '')) return settle(state, () => event);
         stale ||= event.context !== state.context; // The event is out of date or includes an older write. Only a read can decide.
       }
       if (!stale) {
@@ -103,7 +99,7 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       }
     }
     const tooOld = edit ? !recent(edit) : queue.length && expired(queue[0]);
-    if (tooOld) return settle(state, reject([pending[0]], commandExpired));
+    if (tooOld) return settle(state, reject([pending[0]], { type: '/problems/command-expired', detail: 'This change expired before it was saved.' }));
     if (edit && isStray(edit, key)) return settle(state, reject([edit], cartReplaced));
 
     stale = false;
@@ -130,10 +126,9 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
     const response = await request({ ...next, key, context }, failures);
     const { status } = response;
     const body = await bodyOf(response);
-    const problem: Problem = body;
     const { token, ...shown }: Cart & { token?: string } = body.cart ?? body;
-    const rejectedByProxy = !problem.type && status >= 400 && status < 500 && status !== 408 && status !== 429;
-    unavailable = problem.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
+    const rejectedByProxy = !body.type && status >= 400 && status < 500 && status !== 408 && status !== 429;
+    unavailable = body.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
     blocked = rejectedByProxy ? blocked + 1 : 0;
     if (shown.line_items) { // Check the body: a 200 may come from a captive portal, or the response may be truncated.
       const snapshot = { cart: shown, context: contextOf(response) };
@@ -141,19 +136,21 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       await settle(state, key ? dequeue : attachCart({ id: shown.id, token }, snapshot));
       return onAttempt(false);
     }
-    return handleFailure(state, edit, sent, replays, context, response, problem);
+    return handleFailure(state, edit, sent, replays, context, response, body);
   };
 
   /** Decides whether a failed request is repeated at once, is retried after a delay, or ends in a rejection. */
   const handleFailure = async (
     state: State, edit: Edit | undefined, sent: (Entry | Edit)[], replays: Command[], context: string, response: Response, problem: Problem,
   ): Promise<unknown> => {
-    const { key, cart } = state;
+    const { key } = state;
     const { status } = response;
     stale = due = true;
-    if (truncated(problem)) { // The commands are not at fault, and a smaller batch may arrive in time.
+    // A slow or broken connection can cut off the request body. Older nodes say so only in this fixed text.
+    const truncated = problem.body_incomplete || problem.detail === 'The body ended early.';
+    if (truncated) { // The commands are not at fault, and a smaller batch may arrive in time.
       limit = sent.length >> 1 || 1;
-      throw problem;
+      throw errorOf(problem, response);
     }
     const unreadable = status === 400 || status === 431;
     const contextIsLost = unreadable || unavailable >= contextAttempts;
@@ -168,13 +165,10 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       || (edit?.command.type === 'update' && problem.type === '/problems/upgrade-pending')
       // A proxy may be blocking all requests. The commands are the cause only if an empty batch reaches a node.
       || (sent.length && blocked >= proxyAttempts && (await bodyOf(await request({ ...operationsRequest([]), key }))).type);
-    if (!final) {
-      retryAfter = retryAfterOf(response);
-      throw problem;
-    }
+    if (!final) throw errorOf(problem, response);
 
     const gone = status === 410 || problem.type === '/problems/cart-not-found';
-    if (gone && key && (currency || cart.customer_id)) {
+    if (gone && key && (currency || state.cart.customer_id)) {
       // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
       // accepted them, and their units may already have been sold, so they are rejected.
       return settle(state, leaveCart(problem.type === '/problems/cart-expired' ? undefined : problem));
@@ -212,11 +206,12 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       try {
         await withLock(name, step);
         failures = 0;
-      } catch {
+      } catch (error) {
+        retryAfter = (error as Failure | undefined)?.retryAfter;
         stale = due = true;
         onAttempt(true);
         release();
-        if (!signal.aborted) await pause(retryAfter || backoff(failures++, 10_000));
+        if (!signal.aborted) await pause(retryAfter ? withJitter(retryAfter) : backoff(failures++, 10_000));
         retryAfter = 0;
       }
     }

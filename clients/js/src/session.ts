@@ -3,7 +3,7 @@
 import type { Options } from './client.js';
 import { loggedOut, moveTo, peek, requestInit, type HeaderMap, type Identity } from './identity.js';
 import { attachCart, leaveCart, nextRound, pendingOf, type Change, type State } from './queue.js';
-import { baseURL, bodyOf, errorOf } from './request.js';
+import { baseURL, bodyOf, errorOf, noResponse } from './request.js';
 import type { Tab } from './tab.js';
 import type { Fetch, ServerSnapshot } from './types.js';
 
@@ -52,8 +52,9 @@ export class Session implements Identity {
   }
 
   hasCart = async () => {
-    const session = await bodyOf(await this.#send(`${baseURL(this.#options.url)}/session`, requestInit('GET')));
-    if (!session.currency) throw errorOf(session);
+    const response = await this.#send(`${baseURL(this.#options.url)}/session`, requestInit('GET'));
+    const session = await bodyOf(response);
+    if (!session.currency) throw errorOf(session, response);
     return !!session.cart;
   };
 
@@ -75,9 +76,9 @@ export class Session implements Identity {
     // Creating a cart returns the shopper's existing cart, if there is one.
     if (url.endsWith('/v1/carts') && response.status === 200) await this.#enter(state, response);
     const merged = response.status === 410 && (await peek(response)).merged_into;
-    if (merged && !(await this.#enter(state, await this.request('GET', `/carts/${encodeURIComponent(merged)}`)))) {
-      throw new Error('the customer cart is unavailable'); // The queue is kept and retried.
-    }
+    if (!merged) return response;
+    const customerCart = await this.request('GET', `/carts/${encodeURIComponent(merged)}`);
+    if (!(await this.#enter(state, customerCart))) throw errorOf(noResponse, customerCart); // The queue is kept and retried.
     return response;
   };
 

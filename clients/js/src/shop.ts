@@ -8,6 +8,7 @@ import type { LineChanges, LineFilter } from './lines.js';
 import { Login, type Credentials, type LoginOptions } from './login.js';
 import { minimal } from './minimal.js';
 import { open, withDefaults } from './open.js';
+import { Overload } from './overload.js';
 import { trackPurchases } from './purchases.js';
 import { nextRound } from './queue.js';
 import { createSelection, type QuoteOptions, type Selection } from './selection.js';
@@ -53,13 +54,15 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
   const options = { ...given, ...(await withDefaults({ ...given, currency, lazy: routes || given.lazy })) };
   const session = routes ? new Session(options) : undefined;
   const identity = session ?? new Login(options);
-  const fetch = minimal(identity.fetch, () => serialized(() => load(options.store, options.name)));
+  const overload = new Overload(identity, minimal(identity.fetch, () => serialized(() => load(options.store, options.name))));
+  const { fetch, saved } = overload;
   let selection!: Selection;
   const tab = await open(options, {
     ...identity,
     fetch,
-    quoter: (...parts) => (selection = createSelection(given.select, ...parts)),
+    quoter: (client, request, _, onChange) => (selection = createSelection(given.select, client, request, saved, onChange)),
     async prepare(tab, stored) {
+      overload.tab = tab;
       await identity.prepare(tab, stored);
       if (key) await tab.access(nextRound(adoptKey(key, replace)));
     },
@@ -69,10 +72,10 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
   if (given.name === undefined) finishLeftovers(tab, options).catch(() => {});
   // With `routes`, the server starts the new cart. Without `currency`, the client cannot.
   const purchases = !routes && currency ? trackPurchases(tab, identity.request) : undefined;
-  return Object.assign(tab.client, checkouts(tab, selection, identity.request, purchases), {
+  return Object.assign(tab.client, checkouts({ ...tab, saved }, selection, identity.request, purchases), {
     select: selection.select,
     selectedLines: selection.lines,
-    updateLine: (line: Line, changes: LineChanges) => updateLine(tab, identity.request, line, changes),
+    updateLine: (line: Line, changes: LineChanges) => updateLine({ ...tab, saved }, identity.request, line, changes),
     logIn: identity.logIn,
     async hydrate(snapshot: ServerSnapshot) {
       if (!session) throw new TypeError('hydrate needs the option `routes` or `initial`');

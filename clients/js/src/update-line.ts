@@ -1,6 +1,6 @@
 import type { Identity } from './identity.js';
 import { findLine, lineNotFound, type LineChanges } from './lines.js';
-import { bodyOf, contextOf, errorOf, noResponse } from './request.js';
+import { bodyOf, contextOf, errorOf, isOverload, noResponse } from './request.js';
 import type { Tab } from './tab.js';
 import type { CurrentCart, Line } from './types.js';
 
@@ -15,8 +15,8 @@ export async function updateLine({ client, saved }: Tab, request: Identity['requ
   const response = await request('PATCH', `/carts/${encodeURIComponent(key.id)}/line-items/${id}`, headers, { metadata }).catch(() => {});
   const body = response && await bodyOf(response);
   if (!response?.ok || !body.line_items) {
-    void client.refresh(); // The line or the cart may be gone, or only the response may have been lost.
-    throw errorOf(body?.type ? body : noResponse);
+    if (!isOverload(body)) void client.refresh(); // The line or the cart may be gone, or only the response may have been lost.
+    throw errorOf(body?.type ? body : noResponse, response);
   }
   await client.refresh({ cart: body, context: contextOf(response) });
   return client.current;

@@ -1,6 +1,7 @@
 // @ts-check
 // One-off requests for the demo and its tour. A shopper's changes go through cartd-client instead.
 import { traced } from './exchange.js';
+import { pauseAtLeast } from './wait.js';
 
 /**
  * @typedef {object} Options
@@ -46,7 +47,7 @@ export class Problem extends Error {
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /**
- * Sends a request and returns the response if its status is 2xx.
+ * Sends a request and returns the response if its status is 2xx. It repeats the request while an overloaded node refuses it.
  * @param {string} method
  * @param {string} url
  * @param {Options} [options]
@@ -60,12 +61,17 @@ export async function send(method, url, { body, token, customer, context, key = 
   if (token) headers.set('Cart-Token', token);
   if (customer) headers.set('Cart-Customer', customer);
   if (context) headers.set('Cart-Context', context);
-  const response = await traced(url, {
+  const init = {
     method, headers, body: body === undefined ? undefined : JSON.stringify(body),
     keepalive: method !== 'GET', // Finish a write even if the page closes.
-  }).catch(() => null);
-  if (!response?.ok) throw await problemOf(response);
-  return response;
+  };
+  for (;;) {
+    const response = await traced(url, init).catch(() => null);
+    if (response?.ok) return response;
+    const error = await problemOf(response);
+    if (error.name !== 'overloaded') throw error;
+    await pauseAtLeast(error.retryAfter);
+  }
 }
 
 export const read = async (/** @type {string} */ url) => (await send('GET', url)).json();

@@ -3,6 +3,9 @@ import { effect } from '../vendor/signals.js';
 
 export const pause = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
 
+/** Waits for a response's Retry-After, which is 1 s by default. Up to a second of jitter keeps pages from retrying together. */
+export const pauseAtLeast = (/** @type {number | undefined} */ ms) => pause((ms || 1000) + 1000 * Math.random());
+
 /** Waits up to `ms` for a condition on signals to hold. */
 export async function until(/** @type {() => unknown} */ holds, /** @type {number} */ ms) {
   let stop = () => {};

@@ -3,7 +3,7 @@
 // on the shop's origin, whose other scripts could read any storage.
 import { signal } from '../vendor/signals.js';
 import { inDemo, Problem, problemOf, read, trusted } from '../lib/api.js';
-import { pause } from '../lib/wait.js';
+import { pauseAtLeast } from '../lib/wait.js';
 
 /** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
 /** @typedef {Record<string, string>} Query */
@@ -21,7 +21,9 @@ async function apiPrefix() {
 }
 
 const maxRetries = 2;
-const retryDelay = 1000; // in ms
+
+/** The longest Retry-After that an agent waits for, in ms. */
+const maxRetryAfter = 5000;
 
 /** @typedef {{ query?: Query | string[][], signal?: AbortSignal, key?: string }} Options */
 
@@ -51,7 +53,9 @@ export async function exchange(method, path, { query, signal, key = session.peek
   const send = () => fetch(url, { method, headers, signal, cache: 'no-store' }).catch(() => null);
   let response = await send();
   for (let retries = 0; response?.status === 503 && retries < maxRetries; retries++) {
-    await pause(retryDelay);
+    const { retryAfter = 0 } = await problemOf(response.clone());
+    if (retryAfter > maxRetryAfter) break;
+    await pauseAtLeast(retryAfter);
     response = await send();
   }
   if (response?.status === 401) throw new Problem('unauthorized', 'This key is unknown or has been revoked. Sign in with another one.', 401);

@@ -5,7 +5,7 @@ import { candidates, take } from '../cart/shopper.js';
 import { exists, newKey, Problem, send } from '../lib/api.js';
 import { currency, productOf } from '../lib/catalog.js';
 import { baseOf, isCutOff, isUp, nearest, state } from '../lib/demo.js';
-import { pause } from '../lib/wait.js';
+import { pauseAtLeast } from '../lib/wait.js';
 
 /** @import { Product } from '../lib/catalog.js' */
 /** @import { Region } from '../lib/demo.js' */
@@ -49,7 +49,7 @@ async function withRetries(task) {
       return await task();
     } catch (error) {
       if (!(error instanceof Problem) || error.retryAfter === undefined) throw error;
-      await pause(error.retryAfter);
+      await pauseAtLeast(error.retryAfter);
     }
   }
 }

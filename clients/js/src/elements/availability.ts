@@ -1,5 +1,6 @@
 // Keeps the availability of a page's products up to date, with one request for all of them.
 import { fetchAvailability, type AvailabilityOptions, type AvailabilityStatus } from '../availability.js';
+import { withJitter, type Failure } from '../request.js';
 
 /** The pause between requests, in ms. */
 const interval = 5000;
@@ -10,6 +11,8 @@ export class Availability {
   readonly #skus = new Map<object, string>();
   #statuses?: Map<string, AvailabilityStatus>;
   #timer?: ReturnType<typeof setTimeout>;
+  /** The `performance.now()` before which no request follows one that had a `Retry-After`. */
+  #retryAt = 0;
 
   constructor(options: AvailabilityOptions, onChange: () => void) {
     this.#options = options;
@@ -30,14 +33,17 @@ export class Availability {
 
   #schedule(delay: number): void {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#refresh(), delay);
+    this.#timer = setTimeout(() => this.#refresh(), delay + Math.max(0, this.#retryAt - performance.now()));
   }
 
   async #refresh(): Promise<void> {
     if (document.hidden || !this.#skus.size) return;
     const timer = this.#timer;
     // After a failure all buttons work, because an old status must not prevent a sale.
-    const statuses = await fetchAvailability(this.#skus.values(), this.#options).catch(() => undefined);
+    const statuses = await fetchAvailability(this.#skus.values(), this.#options).catch(({ retryAfter }: Failure) => {
+      if (retryAfter) this.#retryAt = performance.now() + withJitter(retryAfter);
+      return undefined;
+    });
     const superseded = timer !== this.#timer;
     if (superseded) return;
     this.#statuses = statuses;

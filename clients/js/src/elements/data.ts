@@ -1,4 +1,4 @@
-import { backoff, baseURL } from '../request.js';
+import { backoff, baseURL, retryAfterOf, sleep } from '../request.js';
 
 /**
  * Loads a translation or the address formats from a node, and retries until that succeeds. They are JSON, because a
@@ -6,8 +6,9 @@ import { backoff, baseURL } from '../request.js';
  */
 export async function loadData<T>(url: string, name: string): Promise<T> {
   for (let failures = 0; ; failures++) {
-    const data = await fetch(`${baseURL(url)}/cartd-data/${name}.json`).then((response) => response.ok && response.json()).catch(() => {});
+    const response = await fetch(`${baseURL(url)}/cartd-data/${name}.json`).catch(() => {});
+    const data = response?.ok && (await response.json().catch(() => {}));
     if (data) return data;
-    await new Promise((resolve) => setTimeout(resolve, backoff(3 + failures, 60_000)));
+    await sleep(retryAfterOf(response) + backoff(3 + failures, 60_000));
   }
 }

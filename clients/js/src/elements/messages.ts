@@ -31,7 +31,9 @@ export function noticesView(model: Model, { hideErrors }: { hideErrors: boolean 
     .filter((message) => !message.line_item_id && !message.discount_code)
     .filter(({ severity }) => !hideErrors || severity !== 'error')
     .map((message) => describeMessage(message, language));
-  if (client?.retrying) notices.push(language.label('offline'));
+  // A read that an overloaded node refuses does not keep the shopper from buying.
+  const onlyReadRefused = model.overloaded && !client?.pending.length;
+  if (client?.retrying && !onlyReadRefused) notices.push(language.label('offline'));
   else if (quoting?.status === 'failed') notices.push(describeMessage({ code: 'pricing_unavailable', severity: 'error', detail: '' }, language));
 
   const reload = html`<button part="secondary-button" class="secondary" @click=${() => location.reload()}>${language.label('reload')}</button>`;

@@ -1,9 +1,10 @@
 // The state that all elements of a page share.
 import { notAsShown, sameCodeAmounts } from '../checkout.js';
+import { peek } from '../identity.js';
 import { notSavedForLater, type LineFilter } from '../lines.js';
 import { overlay } from '../overlay.js';
 import { contentsOf } from '../quote.js';
-import { errorOf, noResponse } from '../request.js';
+import { errorOf, isOverload, noResponse } from '../request.js';
 import { keepQuoted, openCart, type Quoting, type ShopClient } from '../shop.js';
 import { defaultName, defaultStore } from '../store.js';
 import type { Texts } from '../texts.js';
@@ -11,6 +12,7 @@ import type { CurrentCart, CurrentLine, Fetch, Money, Problem, Quote, QuoteMessa
 import { Availability } from './availability.js';
 import { BrowserLogin, loginChanged, type BrowserLoginOptions } from './browser-login.js';
 import { post, type Entry } from './controls.js';
+import { despiteOverload } from './busy.js';
 import { loadData } from './data.js';
 import type { AddressFormats } from './fields.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
@@ -52,6 +54,8 @@ export class Model extends EventTarget {
   awaitsTranslation = false;
   /** Whether the nodes reject the customer's JWT. */
   loginExpired = false;
+  /** Whether the last request that failed was refused by an overloaded node. */
+  overloaded = false;
   /** The key of the line that was just added, until the drawer has scrolled to it. */
   addedLine?: string;
   /** Why the shopper's last action failed. */
@@ -168,7 +172,7 @@ export class Model extends EventTarget {
     if (this.paying) return;
     this.paying = true;
     const shown = this.quote;
-    const problem = await this.run(async (client) => {
+    const problem = await this.run((client) => despiteOverload(async () => {
       // The click often also saves the last field, which outdates the quote.
       if (!client.currentQuote?.total) await client.quote();
       if (this.problem) throw errorOf(this.problem);
@@ -179,7 +183,7 @@ export class Model extends EventTarget {
       const token = client.key?.token;
       const credential: Entry = token ? ['cart_token', token] : ['jwt', await this.login!.jwt()];
       post(url, target, [['checkout_id', id], ...(credential[1] ? [credential] : []), ...fields]);
-    });
+    }));
     this.#rejection = problem;
     if (problem) this.#stopPaying();
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
@@ -206,11 +210,14 @@ export class Model extends EventTarget {
   #fetch: Fetch = async (url, init) => {
     const response = await fetch(url, init).catch((error) => {
       this.#unreachable = true;
+      this.overloaded = false;
       throw error;
     });
+    if (!response.ok) this.overloaded = isOverload(await peek(response));
     const recovered = this.#unreachable && response.ok;
     if (recovered && !this.problem?.type) this.problem = undefined;
-    if (recovered || response.status >= 500) this.#unreachable = !recovered;
+    const failed = response.status >= 500 && !this.overloaded;
+    if (recovered || failed) this.#unreachable = failed;
     const expired = response.status === 401 && 'Authorization' in init.headers!;
     const changed = recovered || expired !== this.loginExpired;
     this.loginExpired = expired;

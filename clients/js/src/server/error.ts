@@ -5,10 +5,13 @@ export class CartdError extends Error {
   override name = 'CartdError';
   /** The problem details. `type` identifies the error, and `detail` describes it. */
   readonly problem: Problem & { status: number };
+  /** The response's `Retry-After` in ms, or 0 if it had none. */
+  readonly retryAfter: number;
 
-  constructor(problem: Problem & { status: number }, options?: ErrorOptions) {
+  constructor(problem: Problem & { status: number }, options?: ErrorOptions & { retryAfter?: number }) {
     super(problem.detail, options);
     this.problem = problem;
+    this.retryAfter = options?.retryAfter ?? 0;
   }
 
   /** Whether the request may succeed later. If it was a write, it may also have taken effect. */

@@ -40,6 +40,7 @@ export async function serve(request: Request, open: (headers: Headers) => Promis
     if (error.problem.status === 401 || (error.cause && !request.signal.aborted)) onError(error);
     const problem = shopperProblem(error);
     headers.set('Content-Type', 'application/problem+json');
+    if (error.retryAfter) headers.set('Retry-After', `${Math.ceil(error.retryAfter / 1000)}`);
     return new Response(JSON.stringify(problem), { status: problem.status, headers });
   }
 }

@@ -1,5 +1,6 @@
 // Decides which cart belongs to the shopper of a request, and calls cartd with that shopper's rights.
 import { leavesLines } from '../lines.js';
+import { isOverload } from '../request.js';
 import type { Cart, Checkout, MergeReport, Snapshot } from '../types.js';
 import { asGuest, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
 import { digest } from './digest.js';
@@ -188,6 +189,8 @@ export class Session {
   async #anyCompleted(guest: GuestKey, checkouts: string[]) {
     const read = (id: string) => this.transport.call<Checkout>({ method: 'GET', path: `/checkouts/${id}`, headers: asGuest(guest), deadline: this.deadline, rounds: 1 });
     const results = await Promise.allSettled(checkouts.map(read));
+    const refusal = results.find((result): result is PromiseRejectedResult => result.status === 'rejected' && isOverload(result.reason.problem));
+    if (refusal) throw refusal.reason;
     // The shopper must be able to go on while the ledger is down, and giving up an empty cart loses no lines.
     return results.some((result) => (result.status === 'fulfilled' ? result.value.body.state === 'completed' : !isGone(result.reason)));
   }

@@ -1,6 +1,6 @@
 // Requests to cartd, with deadlines, retries and failover between nodes.
-import { backoff, retryAfterOf } from '../request.js';
-import type { Fetch } from '../types.js';
+import { backoff, isOverload, retryAfterOf, sleep, type Failure } from '../request.js';
+import type { Fetch, Problem } from '../types.js';
 import { CartdError, cartUnavailable } from './error.js';
 
 /** The time limit of one call, which may make several requests. */
@@ -88,24 +88,31 @@ export class Transport {
     const nodes = this.#urls.length;
     let last: Reply | undefined;
     let cause: unknown;
+    let retryAfter = 0;
     for (let round = 1; ; round++) {
+      retryAfter = 0;
       for (let i = 0, first = this.#preferred; i < nodes && deadline.remaining > 0; i++) {
         const node = (first + i) % nodes;
+        let overloaded = false;
         try {
           last = await this.#attempt(this.#urls[node], call, init);
+          retryAfter = Math.max(retryAfter, retryAfterOf(last.response));
+          overloaded = isOverload(last.body as Problem | undefined);
           if (last.response.status === 429) break; // Another node would only evade the limit.
           if (last.response.status < 500) return last;
         } catch (error) {
           cause = error;
+          retryAfter = Math.max(retryAfter, (error as Failure | undefined)?.retryAfter ?? 0);
         }
         if (this.#preferred === node) this.#preferred = (node + 1) % nodes;
+        if (overloaded) break; // The next node gets the retry, but asking it at once would multiply the load.
       }
-      const delay = (last && retryAfterOf(last.response)) || backoff(round - 2, 1000);
+      const delay = retryAfter ? delayWithin(deadline, retryAfter) : backoff(round - 2, 1000);
       if (round >= rounds || delay >= deadline.remaining || (last && lasting.includes(errorOf(last).problem.type ?? ''))) break;
-      await new Promise((resolve) => setTimeout(resolve, delay));
+      await sleep(delay);
     }
     if (last) return last;
-    throw new CartdError({ ...cartUnavailable }, { cause });
+    throw new CartdError({ ...cartUnavailable }, { cause, retryAfter });
   }
 
   /** Builds the request once, so that all attempts have the same idempotency key. */
@@ -131,14 +138,21 @@ export class Transport {
       if (status === 204 || status === 304 || (stream && ok && headers.get('Content-Type')?.startsWith('text/event-stream'))) return { response, body: undefined };
       const body = parse(await response.text());
       if (ok ? body && !stream : status >= 400 && body?.type?.startsWith?.('/problems/')) return { response, body };
-      throw new Error(`${url} returned a ${status} response that is not from cartd`);
+      throw Object.assign(new Error(`${url} returned a ${status} response that is not from cartd`), { retryAfter: retryAfterOf(response) });
     } finally {
       clearTimeout(timer);
     }
   }
 }
 
-export const errorOf = ({ response, body }: Reply) => new CartdError({ detail: `HTTP ${response.status}`, ...(body as object), status: response.status });
+/** Adds jitter to `retryAfter`. The jitter takes at most half of the time that is left after that, so that the request still fits. */
+function delayWithin(deadline: Deadline, retryAfter: number) {
+  const spare = Math.max(0, deadline.remaining - retryAfter);
+  return retryAfter + Math.min(retryAfter, spare / 2) * Math.random();
+}
+
+export const errorOf = ({ response, body }: Reply) =>
+  new CartdError({ detail: `HTTP ${response.status}`, ...(body as object), status: response.status }, { retryAfter: retryAfterOf(response) });
 
 function parse(text: string) {
   try {
