@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/internal/engine/payment"
 )
 
 // deadline returns the context that bounds how long a write may wait. A client disconnect does not cancel it: the write
@@ -34,12 +35,15 @@ func (s *Server) timeoutOf(r *http.Request) time.Duration {
 	return timeout
 }
 
-// shopWait returns how long r may wait for the shop's endpoints to quote a cart, or 0 if it does not.
+// shopWait returns how long r may wait for the shop's endpoints to quote a cart or to take a payment, or 0 if it does not.
 func (s *Server) shopWait(r *http.Request) time.Duration {
-	if s.quotes == nil || !endpointOf(r).needs(theShop) {
-		return 0
+	switch e := endpointOf(r); {
+	case s.quotes != nil && e.needs(theShop):
+		return s.quotes.Wait()
+	case s.payments != nil && e.needs(thePayments):
+		return payment.RequestTimeout
 	}
-	return s.quotes.Wait()
+	return 0
 }
 
 // catalogWait returns how long r may wait for the shop's catalog to price an add, or 0 if it does not. The standard

@@ -36,6 +36,8 @@ const (
 	completeRoute    = checkoutRoute + "/complete"
 	cancelRoute      = checkoutRoute + "/cancel"
 	eraseRoute       = checkoutRoute + "/erase"
+	payRoute         = checkoutRoute + "/pay"
+	settleRoute      = checkoutRoute + "/settle"
 	paymentsRoute    = checkoutRoute + "/payments"
 	paymentRoute     = paymentsRoute + "/{attempt}"
 	failRoute        = paymentRoute + "/fail"
@@ -110,6 +112,14 @@ var endpoints = []endpoint{
 		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
 	},
 	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers},
+	{
+		method: "POST", pattern: payRoute, handle: (*Server).payCheckout, audience: cartHolders,
+		waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Payments,
+	},
+	{
+		method: "POST", pattern: settleRoute, handle: (*Server).settleCheckout, audience: cartHolders,
+		waitsFor: theLedger | thePayments, since: wire.Payments,
+	},
 	{
 		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment, audience: storefront,
 		waitsFor: theLedger, since: rules.WireSelling,

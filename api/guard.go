@@ -41,6 +41,8 @@ type Guard struct {
 	// DailyCarts is the number of carts that an address may create per day without an API key. DailyBytes is the amount
 	// of storage that its writes may use per day. Both quotas can be used in one burst, and refill evenly.
 	DailyCarts, DailyBytes int
+	// DailyPayments is a quota like DailyCarts, on the attempts that an address starts through the shop's payment endpoint.
+	DailyPayments int
 	// PageBytes is the number of bytes that an address may download per 10 s through [LimitPages].
 	PageBytes int
 }

@@ -3746,8 +3746,8 @@ components:
       properties:
         fields:
           description: |
-            The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
-            cartd passes them to the payment endpoint's `create`, and does not store them.
+            The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096,
+            within the limit of 64 KiB for the body. cartd passes them to the payment endpoint's `create`, and does not store them.
           x-go-type: map[string]string
           x-go-type-skip-optional-pointer: true
           type: object
@@ -4317,7 +4317,7 @@ components:
           description: 'With `create`: the `fields` of `pay`, or `{}`. They come from the shopper, so check them.'
           type: object
           additionalProperties: {type: string}
-        client_address: {description: 'With `create`: the IP address of the caller of `pay`, if it is known.', type: string, example: 192.0.2.7}
+        client_address: {description: "With `create`: the shopper's IP address. Absent if it is unknown, as when `pay` was called with an API key.", type: string, example: 192.0.2.7}
 
     PaymentResponse:
       description: |

@@ -27,9 +27,10 @@ type endpoint struct {
 type dependencies uint8
 
 const (
-	theLedger  dependencies = 1 << iota
-	theShop                 // its catalog and quote endpoints, to quote a cart
-	theCatalog              // to price an add
+	theLedger   dependencies = 1 << iota
+	theShop                  // its catalog and quote endpoints, to quote a cart
+	theCatalog               // to price an add
+	thePayments              // the shop's payment endpoint
 )
 
 // bodyKind says how an endpoint treats a request body.
@@ -49,7 +50,8 @@ const (
 	onlyBody stored = iota
 	newCart
 	pathValue
-	copyOfCart // in the ledger
+	copyOfCart  // in the ledger
+	onlyAttempt // a payment attempt, which has a quota of its own; the body is not stored
 )
 
 // newInput names fields or parameters that were added to an endpoint later.

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
+	"cartd/internal/engine/payment"
 )
 
 // problem is an RFC 9457 error response. It implements error, so any function that detects a problem can return it to
@@ -87,12 +88,15 @@ var kindOf = map[rules.Reason]problemKind{
 	checkout.PaymentInProgress:    {"payment-pending", http.StatusConflict, "Payment pending"},
 	hold.Unavailable:              {"hold-unavailable", http.StatusConflict, "Hold unavailable"},
 	quote.Unavailable:             {"pricing-unavailable", http.StatusServiceUnavailable, "Pricing unavailable"},
+	payment.TooManyAttempts:       {"rate-limited", http.StatusTooManyRequests, "Too many payment attempts"},
 }
 
 // retryAfter returns the default Retry-After value for k in seconds, or "" if the client should not retry.
 func (k problemKind) retryAfter() string {
 	switch {
 	case k == kindOf[rules.TooManyOperations]: // a cart takes hours to forget idempotency keys
+		return "3600"
+	case k == kindOf[payment.TooManyAttempts]: // only a new checkout helps, so keep clients from retrying soon
 		return "3600"
 	case k.status == http.StatusServiceUnavailable, k.status == http.StatusTooManyRequests:
 		return "1"

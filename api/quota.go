@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"time"
 
@@ -58,19 +59,24 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				return
 			}
 			s.sharing.observe(r, address)
-			warning.Do(func() {
-				s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy; if it is flooding the shop, block it",
-					"address", client, "limit", flag)
-			})
+			warning.Do(func() { s.warnOfDailyLimit(client, flag) })
 			s.fail(w, r, counter.reject(max(forCarts, forSpace), "daily limit reached: without an API key, an IP address can "+action+" per day"))
 		})
 	}
+}
+
+func (s *Server) warnOfDailyLimit(client netip.Addr, flag string) {
+	s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy; if it is flooding the shop, block it",
+		"address", client, "limit", flag)
 }
 
 // usesStorage reports whether r may add data to the store. Removals and erasures do not, so they still work for a
 // client that is over its quota.
 func usesStorage(r *http.Request) bool {
 	e := endpointOf(r)
+	if e.stores == onlyAttempt {
+		return false
+	}
 	return e.body != noBody || e.stores != onlyBody
 }
 

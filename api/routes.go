@@ -21,6 +21,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/store"
+	"cartd/internal/engine/payment"
 )
 
 // Options configures the HTTP API. Only Service is required.
@@ -30,6 +31,8 @@ type Options struct {
 	Checkouts *checkout.Service
 	// Quotes computes quotes. Use the same service for Checkouts. If it is nil, quotes have no adjustments.
 	Quotes *quote.Service
+	// Payments takes payments through the shop's payment endpoint. If it is nil, the routes pay and settle return 503.
+	Payments *payment.Service
 	// Dev grants all scopes to callers without an API key.
 	Dev bool
 	// Relayed is non-nil if this handler serves only requests that other nodes forward. It reports whether the node
@@ -88,6 +91,9 @@ type Server struct {
 	sharing    *sharingDetector
 
 	availability recentAvailability
+
+	payments *payment.Service
+	payers   *payers
 }
 
 var _ ServerInterface = (*Server)(nil)
@@ -115,6 +121,7 @@ func New(o Options) http.Handler {
 	}
 	o.Logger = s.log
 	s.observer, s.sharing = newObserver(o), newSharingDetector(o)
+	s.payments, s.payers = o.Payments, newPayers(o)
 	front := chi.Chain(requestID, s.observer.observe, s.recoverer)
 	if len(o.Guard.Origins) > 0 {
 		front = append(front, crossOrigin(o.Guard.Origins))

@@ -358,7 +358,7 @@ const (
 // frame type or context format. See [Core.Wire], and docs/upgrading.md#mixed-releases for what each version added.
 const (
 	MinWire = 1
-	MaxWire = 6
+	MaxWire = 7
 )
 
 // MaxPlace is the maximum length of a region or zone name, in bytes.

@@ -47,8 +47,10 @@ type Options struct {
 // endpoint sends signed requests to one URL.
 type endpoint struct {
 	monitor
-	opts   Options
-	client *http.Client
+	opts           Options
+	timeoutSetting string       // follows the timeout in messages
+	client         *http.Client // may send a request twice, if the shop closes a reused connection
+	onceClient     *http.Client // never repeats a request
 }
 
 // newEndpoint returns an endpoint with at most conns connections in each pool. Its name appears in logs and spans.
@@ -71,22 +73,35 @@ func newEndpoint(name string, o Options, conns int) *endpoint {
 			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: o.Timeout},
 		}
 	}
-	e := &endpoint{opts: o, client: &http.Client{
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport:     httppool.New(newPool),
-	}}
+	// net/http repeats a request only on a reused connection or with HTTP/2. A new connection for each request also cannot be one
+	// that the shop is closing for being idle.
+	singleUse := newPool()
+	singleUse.DisableKeepAlives, singleUse.ForceAttemptHTTP2, singleUse.HTTP2 = true, false, nil
+	singleUse.Protocols = new(http.Protocols)
+	singleUse.Protocols.SetHTTP1(true)
+	e := &endpoint{opts: o, timeoutSetting: " (--quote-timeout)", client: newClient(httppool.New(newPool)), onceClient: newClient(singleUse)}
 	e.name, e.log = name, cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return e
+}
+
+// newClient returns a client that follows no redirect.
+func newClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, Transport: transport}
 }
 
 // call posts body, passes the response's body to decode, and records the outcome. If ctx is canceled first, it records
 // nothing and returns the context's error, because the shop is not at fault.
 func (e *endpoint) call(ctx context.Context, body []byte, decode func([]byte) *Error, attrs ...attribute.KeyValue) error {
+	return e.callWith(ctx, e.client, body, decode, attrs...)
+}
+
+// callWith is like call, with the given client.
+func (e *endpoint) callWith(ctx context.Context, client *http.Client, body []byte, decode func([]byte) *Error, attrs ...attribute.KeyValue) error {
 	ctx, span := trace.SpanFromContext(ctx).TracerProvider().Tracer("cartd/backend").Start(ctx, "shop "+e.name,
 		trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attrs...))
 	defer span.End()
 	began := time.Now()
-	response, failure := e.post(ctx, body)
+	response, failure := e.post(ctx, client, body)
 	switch {
 	case failure == nil:
 		failure = decode(response)
@@ -102,14 +117,14 @@ func (e *endpoint) call(ctx context.Context, body []byte, decode func([]byte) *E
 	return failure
 }
 
-func (e *endpoint) post(ctx context.Context, body []byte) ([]byte, *Error) {
+func (e *endpoint) post(ctx context.Context, client *http.Client, body []byte) ([]byte, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, e.opts.Timeout)
 	defer cancel()
 	request, err := e.request(ctx, body)
 	if err != nil {
 		return nil, e.transportError(ctx, err)
 	}
-	response, err := e.client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, e.transportError(ctx, err)
 	}
@@ -185,5 +200,5 @@ func (e *endpoint) transportError(ctx context.Context, err error) *Error {
 }
 
 func (e *endpoint) timeoutError() *Error {
-	return errorf(Timeout, "no complete response within %v (--quote-timeout)", e.opts.Timeout)
+	return errorf(Timeout, "no complete response within %v%s", e.opts.Timeout, e.timeoutSetting)
 }

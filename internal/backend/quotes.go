@@ -3,8 +3,6 @@ package backend
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
-	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 
@@ -22,24 +20,19 @@ const (
 type Quotes struct {
 	endpoint          *endpoint
 	cartJSON          func(*rules.View) []byte
-	display, checkout slots
+	display, checkout *slots
 }
 
 var _ quote.Shop = (*Quotes)(nil)
 
-// slots limits the calls for one purpose.
-type slots struct {
-	calls    atomic.Int64
-	requests chan struct{} // has one element for each request in flight
-}
-
 // NewQuotes returns a client that renders carts with cartJSON. The caller must call [Quotes.Close].
 func NewQuotes(o Options, cartJSON func(*rules.View) []byte) *Quotes {
+	e := newEndpoint("quote", o, 2*maxQuoteRequests)
 	return &Quotes{
-		endpoint: newEndpoint("quote", o, 2*maxQuoteRequests),
+		endpoint: e,
 		cartJSON: cartJSON,
-		display:  slots{requests: make(chan struct{}, maxQuoteRequests)},
-		checkout: slots{requests: make(chan struct{}, maxQuoteRequests)},
+		display:  newSlots(e, maxQuoteRequests, maxQuoteCalls),
+		checkout: newSlots(e, maxQuoteRequests, maxQuoteCalls),
 	}
 }
 
@@ -52,22 +45,14 @@ func (q *Quotes) Stats() Stats { return q.endpoint.stats() }
 // Quote implements [quote.Shop]. If the maximum number of requests is in flight, it first waits up to a quarter of the
 // timeout for one of them to end.
 func (q *Quotes) Quote(ctx context.Context, p quote.Purpose, v *rules.View) (quote.Response, error) {
-	s := &q.display
+	s := q.display
 	if p == quote.Checkout {
-		s = &q.checkout
+		s = q.checkout
 	}
-	defer s.calls.Add(-1)
-	if s.calls.Add(1) > maxQuoteCalls {
-		return quote.Response{}, q.endpoint.shed()
+	if err := s.acquire(ctx); err != nil {
+		return quote.Response{}, err
 	}
-	select {
-	case s.requests <- struct{}{}:
-		defer func() { <-s.requests }()
-	case <-time.After(q.endpoint.opts.Timeout / 4):
-		return quote.Response{}, q.endpoint.shed()
-	case <-ctx.Done():
-		return quote.Response{}, ctx.Err()
-	}
+	defer s.release()
 	return q.call(ctx, p, p, v)
 }
 

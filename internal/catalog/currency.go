@@ -2,11 +2,11 @@ package catalog
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/fixedpoint"
 )
 
 // symbols maps each currency symbol, in uppercase, to the currencies that it can stand for.
@@ -111,7 +111,5 @@ func decimalsOf(code string) int {
 
 // FormatMoney formats an amount, as in "38.00 EUR".
 func FormatMoney(m rules.Money) string {
-	n := decimalsOf(m.Currency)
-	digits := fmt.Sprintf("%0*d", n+1, m.Amount)
-	return strings.TrimSuffix(digits[:len(digits)-n]+"."+digits[len(digits)-n:], ".") + " " + m.Currency
+	return fixedpoint.Format(m.Amount, decimalsOf(m.Currency)) + " " + m.Currency
 }

@@ -157,6 +157,8 @@ func (c *config) check(given func(flag string) bool) error {
 		return errNoCustomerKey
 	case n.Checkout.WebhookURL != "" && !n.HasLedger():
 		return errNoLedger
+	case n.Shop.PaymentURL != "" && !n.HasLedger():
+		return errNoLedgerForPayments
 	case c.dataDir == "":
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:
@@ -222,11 +224,11 @@ func ServeFlagGroups() []FlagGroup {
 			"customer-key-file", "customer-key",
 		}},
 		{"Checkout and webhooks", []string{
-			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url",
-			"webhook-secret-file", "webhook-secret", "abandoned-after",
+			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "payment-url",
+			"webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},
 		{"Limits", []string{
-			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes",
+			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes", "daily-payments",
 			"max-connections", "max-in-flight", "max-streams",
 		}},
 		{"Observability", []string{"log-requests", "otlp-endpoint"}},

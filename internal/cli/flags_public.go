@@ -31,6 +31,7 @@ type publicConfig struct {
 	clientStreams        int
 	dailyCarts           int
 	dailyBytes           byteSize
+	dailyPayments        int
 	devHosts             loopback.Hosts
 	proxies              proxyConfig
 	corsOrigins          []string
@@ -48,6 +49,7 @@ const (
 	clientStreamsFlag = "client-streams"
 	dailyCartsFlag    = "daily-carts"
 	dailyBytesFlag    = "daily-bytes"
+	dailyPaymentsFlag = "daily-payments"
 )
 
 // Default limits per client address. A higher --rate-limit implies that more shoppers share an address, so the other
@@ -57,6 +59,7 @@ const (
 	defaultClientStreams = 400
 	defaultDailyCarts    = 50_000
 	defaultDailyBytes    = 256 << 20
+	defaultDailyPayments = 500
 	defaultPageBytes     = 16 << 20
 )
 
@@ -81,6 +84,8 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	c.dailyBytes = defaultDailyBytes
 	f.Var(&c.dailyBytes, dailyBytesFlag,
 		"bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	f.IntVar(&c.dailyPayments, dailyPaymentsFlag, defaultDailyPayments,
+		"payments started per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
 	devHostFlag(f, &c.devHosts, "loopback listeners accept (--admin-listen, and --listen with --dev)")
 	c.proxies.flags(f)
 	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil,
@@ -146,7 +151,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error {
 	limitsCarts := given(dailyCartsFlag) && c.dailyCarts != 0
 	limitsBytes := given(dailyBytesFlag) && c.dailyBytes != 0
-	wanted := given(clientStreamsFlag) || limitsCarts || limitsBytes
+	limitsPayments := given(dailyPaymentsFlag) && c.dailyPayments != 0
+	wanted := given(clientStreamsFlag) || limitsCarts || limitsBytes || limitsPayments
 	enforced := !dev && c.rateLimit != 0
 	switch {
 	case c.clientStreams < 1:
@@ -155,15 +161,20 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 		return fmt.Errorf("--%s is %d; it must not be negative", dailyCartsFlag, c.dailyCarts)
 	case c.dailyBytes != 0 && c.dailyBytes < 1<<20:
 		return fmt.Errorf("--%s is %s; it must be 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
+	case c.dailyPayments < 0:
+		return fmt.Errorf("--%s is %d; it must not be negative", dailyPaymentsFlag, c.dailyPayments)
 	case wanted && !enforced:
-		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, which disable all per-address limits",
-			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
+		return fmt.Errorf("--%s, --%s, --%s and --%s contradict --dev and --%s 0, which disable all per-address limits",
+			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, dailyPaymentsFlag, rateLimitFlag)
 	}
 	if !given(clientStreamsFlag) {
 		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // 0.1.0 used the burst as this limit
 	}
 	if !given(dailyCartsFlag) {
 		c.dailyCarts = c.scaled(defaultDailyCarts)
+	}
+	if !given(dailyPaymentsFlag) {
+		c.dailyPayments = c.scaled(defaultDailyPayments)
 	}
 	if !given(dailyBytesFlag) {
 		c.dailyBytes = byteSize(c.scaled(defaultDailyBytes))
@@ -194,6 +205,7 @@ func (c *config) guard() api.Guard {
 	if !c.dev && p.rateLimit > 0 {
 		g.Rate, g.Burst, g.ClientStreams = p.rateLimit, p.rateBurst, p.clientStreams
 		g.DailyCarts, g.DailyBytes, g.PageBytes = p.dailyCarts, int(min(p.dailyBytes, math.MaxInt)), p.scaled(defaultPageBytes)
+		g.DailyPayments = p.dailyPayments
 	}
 	return g
 }

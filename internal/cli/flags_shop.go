@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 	_ "time/tzdata" // the container image has no time zone database
@@ -22,10 +23,13 @@ import (
 const (
 	catalogURLFlag = status.CatalogURL
 	quoteURLFlag   = status.QuoteURL
+	paymentURLFlag = "payment-url"
 
 	// maxQuoteTimeout keeps a request that calls both endpoints and the ledger within the server's write timeout.
 	maxQuoteTimeout = 10 * time.Second
 )
+
+var errNoLedgerForPayments = errors.New("--" + paymentURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
 
 // shopConfig holds the flags for the endpoints of the shop's back end.
 type shopConfig struct {
@@ -37,6 +41,7 @@ func (c *shopConfig) flags(f *pflag.FlagSet) {
 	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.CatalogURL, catalogURLFlag, "", "URL of the shop's catalog endpoint, for prices and stock; replaces --"+productsFlag)
 	f.StringVar(&c.QuoteURL, quoteURLFlag, "", "URL of the shop's quote endpoint, for discounts, shipping and tax")
+	f.StringVar(&c.PaymentURL, paymentURLFlag, "", "URL of the shop's payment endpoint, through which the node takes payments")
 	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout,
 		"how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
 }
@@ -48,7 +53,8 @@ func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) err
 	case c.CatalogURL != "" && catalog.file() != "":
 		return fmt.Errorf("--%s and --%s are both a source of prices; set only one of them", catalogURLFlag, catalog.source().Flag())
 	}
-	for _, e := range []struct{ flag, url string }{{catalogURLFlag, c.CatalogURL}, {quoteURLFlag, c.QuoteURL}} {
+	c.AllowHTTP = c.allowHTTP.Hosts
+	for _, e := range []struct{ flag, url string }{{catalogURLFlag, c.CatalogURL}, {quoteURLFlag, c.QuoteURL}, {paymentURLFlag, c.PaymentURL}} {
 		if e.url == "" {
 			continue
 		}
@@ -70,8 +76,12 @@ func (c *config) wantsSampleShop() bool {
 	return c.dev && !hasPrices && !catalog.keepPrices
 }
 
+// wantsTestBank reports whether the sample shop should take the node's payments. The bank keeps them in memory, so the nodes of
+// a cluster could not share them.
+func (c *config) wantsTestBank() bool { return c.shop.PaymentURL == "" && c.node().Cluster.Keys == nil }
+
 // startSample starts the built-in shop and points c at it. Call stop after the node has stopped.
-func (c *shopConfig) startSample() (stop func(), err error) {
+func (c *shopConfig) startSample(withBank bool) (stop func(), err error) {
 	shop, err := sampleshop.Start()
 	if err != nil {
 		return nil, err
@@ -82,7 +92,10 @@ func (c *shopConfig) startSample() (stop func(), err error) {
 	}
 	c.CatalogURL, c.QuoteURL = shop.CatalogURL(), shop.QuoteURL()
 	c.Sample = &node.SampleShop{Sells: sampleshop.Sells, Secrets: secrets}
-	return func() { _ = shop.Close() }, nil // the shop has no state to lose
+	if withBank {
+		c.Sample.PaymentURL, c.Sample.Bank = shop.PaymentURL(), http.HandlerFunc(shop.ServeBank)
+	}
+	return func() { _ = shop.Close() }, nil // the shop has no state worth keeping
 }
 
 const (

@@ -17,6 +17,7 @@ import (
 
 	"cartd/api"
 	"cartd/cart/rules"
+	"cartd/internal/base/fixedpoint"
 )
 
 const pageSize = 100
@@ -128,11 +129,5 @@ func inMajorUnits(m api.Money) string { return decimalAmount(m.Amount, m.Currenc
 // decimalAmount converts an amount from the currency's minor unit to its major unit.
 func decimalAmount(amount int64, currency string) string {
 	decimals, _ := rules.Decimals(currency)
-	sign := ""
-	if amount < 0 {
-		sign, amount = "-", -amount
-	}
-	digits := fmt.Sprintf("%0*d", decimals+1, amount)
-	point := len(digits) - decimals
-	return strings.TrimSuffix(sign+digits[:point]+"."+digits[point:], ".")
+	return fixedpoint.Format(amount, decimals)
 }

@@ -52,7 +52,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	defer runtime.KeepAlive(allocateBallast(ballast))
 	defer c.followContainer(limit, ballast, environ)()
 	if c.wantsSampleShop() {
-		stop, err := c.shop.startSample()
+		stop, err := c.shop.startSample(c.wantsTestBank())
 		if err != nil {
 			return fmt.Errorf("cannot start the sample shop: %w", err)
 		}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"time"
@@ -62,11 +63,14 @@ type Config struct {
 // MaxAuditRate is the highest rate of the audit, in carts a second.
 const MaxAuditRate = 1_000_000
 
-// Shop configures the two endpoints of the shop's back end. Requests to them are signed with the webhook secrets.
+// Shop configures the endpoints of the shop's back end. Requests to them are signed with the webhook secrets.
 type Shop struct {
 	CatalogURL string        // replaces Config.Catalog; may contain a secret, so never log it
 	QuoteURL   string        // may contain a secret, so never log it
-	Timeout    time.Duration // for each request
+	Timeout    time.Duration // for each request to those two
+
+	PaymentURL string         // may contain a secret, so never log it
+	AllowHTTP  loopback.Hosts // whose payment pages need no TLS
 
 	Sample *SampleShop // nil in production
 }
@@ -75,6 +79,10 @@ type Shop struct {
 type SampleShop struct {
 	Sells   func(sku string) bool // other SKUs behave as if there were no endpoints
 	Secrets webhook.Secrets       // used instead of the webhook secrets
+
+	// PaymentURL and Bank are the payment endpoint and the pages of the test bank. Both are unset without that bank.
+	PaymentURL string
+	Bank       http.Handler
 }
 
 // Customers configures how a node authenticates customers and derives their cart ids.

@@ -44,6 +44,7 @@ type Node struct {
 	customers customers
 	pricing   pricing
 	sales     sales
+	payments  payments
 
 	files         map[string]*reload.Watch // reloadable files, by flag name
 	apiKeys       atomic.Pointer[api.Keys]
@@ -127,6 +128,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		Logger: log.With("forwarded", true), Logged: c.Logged, Tracer: n.tracer,
 		Metrics: prometheus.WrapRegistererWithPrefix(metrics.PeerPrefix, n.metrics),
 	}
+	o.Payments = n.startPayments()
 	n.verifyTokens(&o)
 	if n.region != nil {
 		o.Refused = n.refused.Load

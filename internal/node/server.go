@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +17,7 @@ import (
 	"cartd/internal/node/edge"
 	"cartd/internal/node/metrics"
 	"cartd/internal/ops/status"
+	"cartd/internal/sampleshop"
 	"cartd/web"
 )
 
@@ -68,7 +70,7 @@ func (n *Node) runServer(l net.Listener, server *http.Server) {
 			n.serveErrs <- err
 		}
 	}()
-	n.onStop(stopTimeout, func(ctx context.Context) error {
+	n.onStop(n.shutdownTimeout(), func(ctx context.Context) error {
 		err := server.Shutdown(ctx)
 		if err != nil {
 			err = errors.Join(err, server.Close())
@@ -108,6 +110,10 @@ func (c *Config) withPages(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.Public.NoShopPage && r.URL.Path == "/" {
 			next.ServeHTTP(w, r)
+			return
+		}
+		if c.Shop.hasTestBank() && strings.HasPrefix(r.URL.Path, sampleshop.BankPath) {
+			c.Shop.Sample.Bank.ServeHTTP(w, r)
 			return
 		}
 		pages.ServeHTTP(w, r)

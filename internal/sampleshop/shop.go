@@ -1,7 +1,8 @@
-// Package sampleshop is the back end of the shop that `cartd serve --dev` and `cartd demo` show. It serves a catalog
-// endpoint and a quote endpoint on loopback, and nodes call them as they would call a real shop's.
+// Package sampleshop is the back end of the shop that `cartd serve --dev` and `cartd demo` show. It serves a catalog,
+// a quote and a payment endpoint on loopback, and nodes call them as they would call a real shop's. A test bank stands in for
+// the payment provider.
 //
-// Its SKUs start with [Prefix]. Nodes consult it only about carts that contain such a SKU, so it does not affect
+// Its SKUs start with [Prefix]. Nodes ask it only for the prices of carts that contain such a SKU, so it does not affect
 // programs that use --dev with products of their own.
 package sampleshop
 
@@ -16,6 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
 	"cartd/api/shop"
 )
 
@@ -24,6 +27,8 @@ type Shop struct {
 	url, secret string
 	server      http.Server
 	serving     sync.WaitGroup
+	bank        bank
+	verifier    *standardwebhooks.Webhook
 
 	saleEnded, down atomic.Bool
 	limit           atomic.Int64
@@ -46,6 +51,12 @@ func Start() (*Shop, error) {
 	mux.Handle("/quote", endpoints.Quote(func(_ context.Context, r shop.QuoteRequest) (shop.QuoteResponse, error) {
 		return quote(r.Cart), nil
 	}))
+	s.verifier, err = standardwebhooks.NewWebhookRaw(key)
+	if err != nil {
+		return nil, err
+	}
+	mux.HandleFunc("POST /payment", s.servePayment)
+	mux.HandleFunc(BankPath, s.ServeBank)
 	s.server.ReadHeaderTimeout = 5 * time.Second
 	s.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.down.Load() {
@@ -76,6 +87,9 @@ func (s *Shop) CatalogURL() string { return s.url + "/catalog" }
 // QuoteURL returns the URL of the quote endpoint.
 func (s *Shop) QuoteURL() string { return s.url + "/quote" }
 
+// PaymentURL returns the URL of the payment endpoint.
+func (s *Shop) PaymentURL() string { return s.url + "/payment" }
+
 // Secret returns the secret with which requests must be signed, in the form of --webhook-secret-file.
 func (s *Shop) Secret() string { return s.secret }
 
@@ -85,5 +99,5 @@ func (s *Shop) SetSale(on bool) { s.saleEnded.Store(!on) }
 // SetLimit sets the sales limit of [LimitedSKU], which includes past sales. Nodes may use the previous limit for up to [TTL].
 func (s *Shop) SetLimit(limit int64) { s.limit.Store(limit) }
 
-// SetDown makes both endpoints respond with 503, or brings them back.
+// SetDown makes all endpoints respond with 503, or brings them back.
 func (s *Shop) SetDown(down bool) { s.down.Store(down) }

@@ -18,3 +18,6 @@ const Zones = 6
 
 // Tunnels is the first version whose nodes accept many forwarded requests at once on one connection.
 const Tunnels = 6
+
+// Payments is the first version whose nodes take payments through the shop's payment endpoint.
+const Payments = 7

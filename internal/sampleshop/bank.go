@@ -1,0 +1,114 @@
+package sampleshop
+
+import (
+	"crypto/rand"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// LateDelay is how long the test bank takes to confirm a payment after "Pay late".
+	LateDelay = 10 * time.Second
+	// maxPayments is how many payments the test bank remembers.
+	maxPayments = 10_000
+	// firstOrder is the number of the first order after each start.
+	firstOrder = 1001
+)
+
+// The states of a payment, as the payment endpoint reports them.
+const (
+	open       = "open"
+	processing = "processing"
+	paid       = "paid"
+	failed     = "failed"
+)
+
+// A payment is the test bank's record of one attempt.
+type payment struct {
+	reference string
+	amount    string   // with its currency
+	page      string   // the URL of the bank's page
+	back      *url.URL // where the shopper returns to, without scheme and host; may be nil
+
+	state   string
+	paidAt  time.Time // when a processing payment succeeds
+	order   string
+	message string
+}
+
+// bank is a payment provider that moves no money, and keeps its payments in memory. The zero value is ready.
+type bank struct {
+	mu         sync.Mutex
+	payments   map[string]*payment
+	references []string // oldest first
+	orders     int
+}
+
+// create adds a payment, whose page is on the given site.
+func (b *bank) create(p payment, site string) payment {
+	p.reference = "test_" + rand.Text()
+	p.page = site + BankPath + p.reference
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.payments == nil {
+		b.payments = make(map[string]*payment)
+	}
+	if len(b.references) == maxPayments {
+		delete(b.payments, b.references[0])
+		b.references = b.references[1:]
+	}
+	b.payments[p.reference] = &p
+	b.references = append(b.references, p.reference)
+	b.advanceLocked(&p)
+	return p
+}
+
+// update applies change to a payment, and returns the result. It reports false for a payment that the bank does not know.
+func (b *bank) update(reference string, change func(*payment)) (payment, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.payments[reference]
+	if p == nil {
+		return payment{}, false
+	}
+	b.advanceLocked(p)
+	change(p)
+	b.advanceLocked(p)
+	return *p, true
+}
+
+// advanceLocked confirms a late payment once its time has come, and gives a paid one its order number.
+func (b *bank) advanceLocked(p *payment) {
+	if p.state == processing && !time.Now().Before(p.paidAt) {
+		p.state = paid
+	}
+	if p.state == paid && p.order == "" {
+		p.order = strconv.Itoa(firstOrder + b.orders)
+		b.orders++
+	}
+}
+
+// act performs an action of the payment endpoint.
+func (p *payment) act(action string) {
+	canceled := action == "cancel" && p.state == open
+	if canceled || action == "refund" {
+		p.state = failed
+	}
+}
+
+// decide applies the shopper's choice on the bank's page.
+func (p *payment) decide(choice string) {
+	if p.state != open {
+		return
+	}
+	switch choice {
+	case "pay":
+		p.state = paid
+	case "late":
+		p.state, p.paidAt = processing, time.Now().Add(LateDelay)
+	case "decline":
+		p.state, p.message = failed, "The test bank declined the payment."
+	}
+}
