@@ -47,6 +47,12 @@ func (c *collector) pending() bool {
 	return orZero(c.checkout.Payment).State == client.PaymentStatePending
 }
 
+// isManaged reports whether cartd started p's attempt through the shop's payment endpoint.
+func (c *collector) isManaged(p Payment) bool {
+	attempt, _ := c.attemptOf(p)
+	return orZero(attempt.Managed)
+}
+
 // overdue reports whether the pending attempt is older than confirmationPeriod.
 func (c *collector) overdue() bool {
 	return time.Since(c.checkout.Payment.StartedAt) >= confirmationPeriod

@@ -15,6 +15,7 @@ import (
 //   - An attempt is failed only when its payment can no longer take money.
 //   - A payment is refunded only if it can no longer complete the checkout.
 //   - A checkout is reported as unpaid only if it has no pending attempt.
+//   - A managed attempt and its payment are left to cartd.
 //
 // cartd-client/server has the same helper in TypeScript. Both run the scenarios in testdata/payments.json.
 type collector struct {
@@ -38,6 +39,8 @@ func (c *collector) pay(ctx context.Context) (Result, error) {
 	switch total := c.checkout.Total; {
 	case c.checkout.State == client.CheckoutStateCompleted:
 		return c.resume(ctx, c.latest())
+	case c.pending() && c.isManaged(c.latest()):
+		return c.result(), nil
 	case total == nil:
 		return Result{}, fmt.Errorf("shop: checkout %s has no total, because a line has no price or the node's release is too old", c.id)
 	case total.Amount == 0 && c.checkout.State != client.CheckoutStateOpen:
@@ -53,6 +56,9 @@ func (c *collector) pay(ctx context.Context) (Result, error) {
 		return c.unblock(ctx, err)
 	}
 	p := c.latest()
+	if c.isManaged(p) { // it has started since the checkout was read
+		return c.result(), nil
+	}
 	status := Status{State: StateUnpaid}
 	var err error
 	if p.Reference == "" {
@@ -148,6 +154,9 @@ func (c *collector) create(ctx context.Context) (Payment, error) {
 }
 
 func (c *collector) resume(ctx context.Context, p Payment) (Result, error) {
+	if c.isManaged(p) {
+		return c.result(), nil
+	}
 	if p.Reference == "" {
 		interrupted := c.pending() && c.latest().Reference == "" && c.overdue()
 		if interrupted {
@@ -177,6 +186,9 @@ func (c *collector) retrieveAndSettle(ctx context.Context, p Payment) (Result, e
 
 func (c *collector) cancel(ctx context.Context) (Result, error) {
 	p := c.latest()
+	if c.isManaged(p) {
+		return c.result(), nil
+	}
 	if c.stateOf(p) == client.PaymentStatePending && p.Reference == "" {
 		// Another call may be between creating the payment and confirming it. The idempotency key finds that payment.
 		var err error
@@ -300,7 +312,7 @@ func (c *collector) collect(ctx context.Context, p Payment) (Result, error) {
 // finish returns the result for a checkout that paying has completed, after it has canceled or refunded a later payment.
 func (c *collector) finish(ctx context.Context, paying Payment) (Result, error) {
 	latest := c.latest()
-	if latest.Attempt > paying.Attempt && latest.Reference != "" {
+	if latest.Attempt > paying.Attempt && latest.Reference != "" && !c.isManaged(latest) {
 		if _, err := c.retrieveAndSettle(ctx, latest); err != nil {
 			return Result{}, err
 		}

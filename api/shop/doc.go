@@ -3,11 +3,28 @@
 // [Endpoints] turns functions into the HTTP handlers that cartd calls. The handlers verify each request's signature:
 //
 //	endpoints, err := shop.NewEndpoints(os.Getenv("CARTD_WEBHOOK_SECRET"))
+//	mux.Handle("/cartd/payment", endpoints.Payment(act))      // --payment-url
 //	mux.Handle("/cartd/catalog", endpoints.Catalog(lookup))   // --catalog-url
 //	mux.Handle("/cartd/quote", endpoints.Quote(quote))        // --quote-url
 //	mux.Handle("/cartd/webhook", endpoints.Webhook(handlers)) // --webhook-url
 //
-// [Payments] charges a checkout's total through a [Provider], which you implement for your payment service:
+// With [Endpoints.Payment], cartd takes each checkout to a paid order. Your function only creates, looks up, cancels or
+// refunds one payment on your provider's hosted page. Save the order in [Webhooks.CheckoutCompleted].
+//
+// A pending payment attempt blocks the whole cart: no other checkout of the cart can be paid, even for other goods. For a
+// method that takes days, such as a direct debit, report the payment as paid as soon as you accept the order, and wait for
+// the money in your order system.
+//
+// To sell no more than you have, set [Product.SalesLimit], or list a [Hold] in a [QuoteResponse]. A pending attempt keeps
+// its units from other shoppers.
+//
+// Amounts are integers in the currency's minor unit according to ISO 4217, such as cents. A payment service's units can
+// differ, so convert them. For example, 500 ISK is 500 in cartd and 50000 at Stripe.
+//
+// # Card forms on your own page
+//
+// Without a hosted page, your back end runs the payment. [Payments] charges a checkout's total through a [Provider], which
+// you implement for your payment service:
 //
 //	payments := &shop.Payments{URL: "http://127.0.0.1:8080", APIKey: key}
 //	result, err := payments.Pay(ctx, checkoutID, provider)
@@ -18,13 +35,5 @@
 //   - The provider's webhook reports a payment: [Payments.ResumePayment].
 //   - cartd's webhook reports checkout.expired: [Payments.Cancel].
 //
-// A pending payment attempt blocks the whole cart: no other checkout of the cart can be paid, even for other goods. For a
-// method that takes days, such as a direct debit, report [StatePaid] as soon as you accept the order, and wait for the
-// money in your order system.
-//
-// To sell no more than you have, set [Product.SalesLimit], or list a [Hold] in a [QuoteResponse]. A pending attempt keeps
-// its units from other shoppers, for whom [Payments.Pay] returns [Unavailable].
-//
-// Amounts are integers in the currency's minor unit according to ISO 4217, such as cents. A payment service's units can
-// differ, so convert them in your [Provider]. For example, 500 ISK is 500 in cartd and 50000 at Stripe.
+// A shop can offer both ways. cartd and [Payments] each leave the other's attempts alone.
 package shop

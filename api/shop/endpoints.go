@@ -75,8 +75,8 @@ func (m message) decode(want string, v any) error {
 		return badRequest{err}
 	}
 	if head.Type != want {
-		return badRequest{fmt.Errorf("this endpoint handles %s, not %.50q; check cartd's --catalog-url, --quote-url and --webhook-url",
-			want, head.Type)}
+		return badRequest{fmt.Errorf("this endpoint handles %s, not %.50q; "+
+			"check cartd's --catalog-url, --quote-url, --payment-url and --webhook-url", want, head.Type)}
 	}
 	if err := json.Unmarshal(m.body, v); err != nil {
 		return badRequest{err}

@@ -152,7 +152,7 @@ func TestWebhook(t *testing.T) {
 	})
 	for kind, want := range map[string]int{
 		"checkout.opened": 204, "checkout.completed": 204, "checkout.cancelled": 204, "checkout.expired": 204,
-		"cart.abandoned": 500, "checkout.invented": 204, "cart.quote": 400,
+		"cart.abandoned": 500, "checkout.invented": 204, "cart.quote": 400, "payment": 400,
 	} {
 		if status, body := post(h, `{"type":"`+kind+`","timestamp":"2026-03-01T12:00:00Z","data":{"id":"`+kind+`"}}`); status != want {
 			t.Errorf("%s: got %d %s, want %d", kind, status, body, want)

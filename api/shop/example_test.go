@@ -50,6 +50,42 @@ func ExampleEndpoints_Quote() {
 	// Output: 200 {"adjustments":[{"type":"discount","label":"Spring sale","amount":-280}],"messages":[{"code":"address_missing","severity":"error"}]}
 }
 
+func ExampleEndpoints_Payment() {
+	endpoints, err := shop.NewEndpoints(secret)
+	must(err)
+	states := make(map[string]shop.PaymentState) // stands in for your provider's API
+	handler := endpoints.Payment(func(_ context.Context, r shop.PaymentRequest) (shop.PaymentResponse, error) {
+		id := r.Reference
+		switch r.Action {
+		case shop.ActionCreate:
+			if r.Fields["terms"] == "" {
+				return shop.PaymentResponse{State: shop.PaymentFailed, Message: "Please accept the terms."}, nil
+			}
+			// Give the provider r.Amount, and the return URL "https://shop.example/cart?cartd_checkout=" + r.CheckoutID.
+			id = "pay_1"
+			states[id] = shop.PaymentOpen
+		case shop.ActionCancel:
+			if states[id] == shop.PaymentOpen {
+				states[id] = shop.PaymentFailed
+			}
+		case shop.ActionRefund:
+			states[id] = shop.PaymentFailed
+		}
+		response := shop.PaymentResponse{State: states[id], Reference: id}
+		if response.State == shop.PaymentOpen {
+			response.URL = "https://pay.example/" + id
+		}
+		return response, nil
+	})
+
+	fmt.Println(post(handler, `{"type":"payment","action":"create","amount":"14.00","fields":{"terms":"on"}}`))
+	states["pay_1"] = shop.PaymentPaid // the shopper pays
+	fmt.Println(post(handler, `{"type":"payment","action":"status","reference":"pay_1"}`))
+	// Output:
+	// 200 {"state":"open","reference":"pay_1","url":"https://pay.example/pay_1"}
+	// 200 {"state":"paid","reference":"pay_1"}
+}
+
 func ExampleEndpoints_Webhook() {
 	var (
 		payments *shop.Payments // see the example of Payments.Pay

@@ -13,6 +13,9 @@ import (
 // called concurrently, also from several servers.
 //
 // The methods have the shop's rights. Before you pass them an ID from a browser, read that checkout as the shopper.
+//
+// The methods leave an attempt alone if cartd started it through the payment endpoint ([Endpoints.Payment]). While such an
+// attempt is pending, the outcome is [Processing].
 type Payments struct {
 	// URL is the address of a cartd node or its load balancer.
 	URL string

@@ -79,6 +79,18 @@ func TestHoldUsageOfAKeyThatNeedsEscaping(t *testing.T) {
 	})
 }
 
+// A managed attempt can start after Pay has read the checkout. cartd then returns that attempt instead of a new one.
+func TestPayMeetsAManagedAttempt(t *testing.T) {
+	withCartd(t, func(t *testing.T, server *cartd) {
+		s := newSale(t, server)
+		s.HTTP = managedAttempts{server, map[string]int{s.first: 1}}
+		s.pay(s.first, shop.StatePaid, shop.Processing)
+		if created := s.states(); len(created) != 0 {
+			t.Errorf("the provider has the payments %v, want none", created)
+		}
+	})
+}
+
 // hangUp calls cancel when a payment is confirmed.
 type hangUp struct {
 	card

@@ -42,7 +42,7 @@ func (c *collector) start(ctx context.Context) error {
 	}
 	c.checkout.Payment = &client.Payment{
 		Attempt: attempt.Attempt, State: attempt.State, IdempotencyKey: &attempt.IdempotencyKey, Reference: attempt.Reference,
-		StartedAt: orZero(attempt.StartedAt),
+		StartedAt: orZero(attempt.StartedAt), Managed: attempt.Managed,
 	}
 	return nil
 }

@@ -37,6 +37,7 @@ type scenarioStep struct {
 	//   - webhook: resume Payment
 	//   - change: move Payment to the state To, as a shopper or a bank does
 	//   - post: send Body to Path below the checkout, as the shop's staff might
+	//   - manage: report the checkout's latest attempt as managed from now on
 	//   - wait: let a minute pass
 	//   - expire: let the checkouts expire
 	Do       string
@@ -96,6 +97,7 @@ type scenarioRun struct {
 	bank     *bank
 	payments *shop.Payments
 	ids      map[string]string // of the checkouts, by name
+	managed  map[string]int    // the managed attempt, by checkout ID
 }
 
 func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, sc scenario, name string) {
@@ -107,12 +109,12 @@ func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, 
 	}
 	holdsOf := func(mugs client.LineItem) []client.HoldInput { return sc.holds(name, mugs) }
 	ids := server.openCheckoutsWith(2, price, holdsOf)
-	r := scenarioRun{sc, t, server, newBank(), server.payments(), map[string]string{"first": ids[0], "second": ids[1]}}
+	r := scenarioRun{sc, t, server, newBank(), server.payments(), map[string]string{"first": ids[0], "second": ids[1]}, map[string]int{}}
 	if sc.Hold != "" {
 		r.ids["rival"] = server.openCheckoutsWith(1, price, holdsOf)[0]
 	}
 	r.Name = name
-	r.payments.HTTP = transport
+	r.payments.HTTP = managedAttempts{transport, r.managed}
 	r.payments.OrderID = func(_ context.Context, c *client.Checkout) (string, error) { return "order-" + c.ID, nil }
 
 	for i, step := range sc.Steps {
@@ -147,6 +149,8 @@ func (r scenarioRun) perform(number int, step scenarioStep, id string) {
 		r.bank.set(r.bank.payment(step.Payment), step.To)
 	case "post":
 		r.post(id, step.Path, step.Body)
+	case "manage":
+		r.managed[id] = r.read(id).Payment.Attempt
 	case "wait":
 		<-time.After(time.Minute)
 	case "expire":

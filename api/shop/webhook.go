@@ -3,6 +3,7 @@ package shop
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -27,7 +28,7 @@ type Webhooks struct {
 	CheckoutOpened    func(context.Context, Event[client.Checkout]) error
 	CheckoutCompleted func(context.Context, Event[client.Checkout]) error
 	CheckoutCanceled  func(context.Context, Event[client.Checkout]) error
-	// CheckoutExpired should call [Payments.Cancel].
+	// CheckoutExpired should call [Payments.Cancel] if the shop uses [Payments].
 	CheckoutExpired func(context.Context, Event[client.Checkout]) error
 	CartAbandoned   func(context.Context, Event[client.Cart]) error
 }
@@ -53,6 +54,8 @@ func (e *Endpoints) Webhook(h Webhooks) http.Handler {
 			return nil, deliver(ctx, m, h.CartAbandoned)
 		case "catalog.lookup", "cart.quote":
 			return nil, badRequest{fmt.Errorf("this endpoint handles webhooks, not %s; check cartd's --catalog-url and --quote-url", head.Type)}
+		case "payment":
+			return nil, badRequest{errors.New("this endpoint handles webhooks, not payments; check cartd's --payment-url")}
 		}
 		return nil, nil
 	})

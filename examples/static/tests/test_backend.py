@@ -43,7 +43,7 @@ OTHER_BEHAVIOR = {
 def applies(scenario: Json) -> bool:
     """With a redirect, the shop neither confirms nor captures a payment."""
     return scenario["name"] not in OTHER_BEHAVIOR and not any(
-        step.get("card") in ("authorized", "unpaid") or "confirm" in step.get("provider", {})
+        step.get("card") in ("authorized", "unpaid") or "confirm" in step.get("provider", {}) or step["do"] == "manage"
         for step in scenario["steps"]
     )
 
