@@ -26,7 +26,8 @@ func initCommand(environ []string) *cobra.Command {
 			"and print the next steps. The files are\n" +
 			"for one node or, with --nodes, for a region. No file is ever overwritten.\n\n" +
 			"With --shop and --url, the setup is complete for a real shop: its origin, endpoints and login, stock and sales limits,\n" +
-			"the back-office page, and the configuration of a proxy for HTTPS. See docs/one-server.md.\n\n" +
+			"the back-office page, and the configuration of a proxy for HTTPS. See docs/one-server.md. To try a shop on\n" +
+			"this machine, both can be addresses like http://127.0.0.1:8000; see docs/first-shop.md.\n\n" +
 			"A shop that already runs cartd must keep its secrets, or its customers lose their carts. Pass --secrets-from when\n" +
 			"you move from one node to a region, or add a region.",
 		Args: usageArgs(cobra.MaximumNArgs(1)),

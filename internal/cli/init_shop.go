@@ -56,8 +56,11 @@ func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.S
 		return nil, fmt.Errorf("--shop is %q; it must be an HTTPS address without a path, such as https://shop.example", s.shop)
 	}
 	public, ok := parseSite(s.url)
-	if !ok || public.Scheme != "https" {
-		return nil, fmt.Errorf("--url is %q; it must be an HTTPS address without a path, such as https://carts.shop.example", s.url)
+	isTrial := ok && len(nodes) == 0 && origin.Scheme == "http" && isLocalNode(public)
+	isPublic := ok && public.Scheme == "https"
+	if !isPublic && !isTrial {
+		return nil, fmt.Errorf("--url is %q; it must be an HTTPS address without a path, such as https://carts.shop.example, "+
+			"or http://127.0.0.1:8080 for one node with a --shop like http://127.0.0.1:8000", s.url)
 	}
 	if public.Host == origin.Host {
 		return nil, errors.New("--url is the same as --shop, so the proxy would send the shop's own requests to cartd; " +
@@ -67,6 +70,12 @@ func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.S
 		return nil, err
 	}
 	return &setup.Shop{Origin: origin.String(), URL: public, Proxies: s.proxies, Quote: !s.noQuote, Login: !s.noLogin}, nil
+}
+
+// isLocalNode reports whether a node on this machine can listen at u without a proxy.
+func isLocalNode(u *url.URL) bool {
+	isLocal := u.Hostname() == "127.0.0.1" || u.Hostname() == "localhost"
+	return u.Scheme == "http" && isLocal && u.Port() != ""
 }
 
 // checkRegion validates the addresses that go into a region's HAProxy file and trusted proxies.

@@ -34,6 +34,29 @@ func checkInPlace(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
+func TestInitShopOnOneMachine(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "setup")
+	files, report := mustInit(t, dir, "--in-place", "--shop", "http://127.0.0.1:8000", "--url", "http://localhost:9090")
+	checkInPlace(t, dir, files)
+	wantLines(t, files, "etc/cartd.env", "CARTD_LISTEN=127.0.0.1:9090", "CARTD_CORS_ORIGIN=http://127.0.0.1:8000")
+	wantLines(t, files, "backend.env", "CARTD_URL=http://localhost:9090")
+	if files["Caddyfile"] != "" || files["nginx.conf"] != "" || strings.Contains(report, "nginx") {
+		t.Errorf("a node without HTTPS got a proxy:\n%s", report)
+	}
+	for _, args := range [][]string{
+		{"--shop", "https://shop.example", "--url", "http://127.0.0.1:8080"},
+		{"--shop", "http://127.0.0.1:8000", "--url", "http://carts.shop.example:8080"},
+		{"--shop", "http://127.0.0.1:8000", "--url", "http://127.0.0.1"},
+		{"--shop", "http://127.0.0.1:8000", "--url", "http://127.0.0.1:8080", "--nodes", "a", "--database-url", "postgres://db/cartd"},
+	} {
+		var out bytes.Buffer
+		code := Run(t.Context(), append([]string{"init", t.TempDir()}, args...), nil, &out, &out)
+		if code == 0 || !strings.Contains(out.String(), "--url is") {
+			t.Errorf("%v: exit code %d: %s", args, code, &out)
+		}
+	}
+}
+
 func TestInitShop(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "Ada's shop")
 	files, _ := mustInit(t, dir, "--in-place", "--shop", "HTTPS://Bücher.example:443/", "--url", "https://carts.shop.example:8443")

@@ -22,10 +22,10 @@ const (
 	hsts = "max-age=31536000"
 )
 
-// proxyFiles returns the configurations of the proxies that suit the plan. There are none without a shop.
+// proxyFiles returns the configurations of the proxies that suit the plan. There are none without a shop, or for a trial.
 func (p Plan) proxyFiles() []file {
 	switch {
-	case p.Shop == nil:
+	case p.Shop == nil, p.Shop.isTrial():
 		return nil
 	case len(p.Nodes) > 0:
 		return []file{{haproxyFile, p.haproxyConfig(), "HTTPS and load balancing with HAProxy"}}

@@ -10,7 +10,7 @@ import (
 // Shop describes a real shop. Its addresses are written into the proxies' files unquoted, so the caller must validate them.
 type Shop struct {
 	Origin  string   // of the shop's pages and back end, such as https://shop.example
-	URL     *url.URL // the HTTPS origin at which shoppers reach cartd
+	URL     *url.URL // the origin at which shoppers reach cartd; HTTP only for a trial
 	Proxies []string // addresses from which a region's proxy connects; empty for a standalone node
 	Quote   bool     // the back end has a quote endpoint
 	Login   bool     // the back end signs its customers' tokens
@@ -24,6 +24,9 @@ const (
 	jwtAudience     = "cartd"
 	loopbackProxies = "127.0.0.1,::1"
 )
+
+// isTrial reports whether the shop is tried on one machine. Browsers then reach the node without a proxy.
+func (s *Shop) isTrial() bool { return s != nil && s.URL.Scheme == "http" }
 
 // shopSettings returns the part of settingsFile that connects the shop.
 func (p Plan) shopSettings() string {

@@ -62,9 +62,12 @@ CARTD_CUSTOMER_KEY_FILE=%s
 		b.WriteString("# Carts and sales are stored in /var/lib/cartd, unless you name a database.\n" +
 			"#CARTD_DATABASE_URL=postgres://cartd:PASSWORD@db.internal/cartd?sslmode=verify-full\n\n")
 	}
-	if len(p.Nodes) == 0 {
+	switch {
+	case p.Shop.isTrial():
+		fmt.Fprintf(&b, "# The address of the API. Only this machine can reach it.\nCARTD_LISTEN=127.0.0.1:%s\n\n", p.Shop.URL.Port())
+	case len(p.Nodes) == 0:
 		b.WriteString("# The API listens on 127.0.0.1:8080. Set this machine's address to reach it from others.\n#CARTD_BIND=10.0.0.7\n\n")
-	} else {
+	default:
 		var seeds []string
 		for _, node := range p.Nodes {
 			seeds = append(seeds, net.JoinHostPort(node, gossipPort))
@@ -159,7 +162,10 @@ func (p Plan) report(files []file) string {
 		}
 		fmt.Fprintf(&b, "\nCheck the region:\n  ssh root@%s cartd status --all\n", quote(p.Nodes[0]))
 	}
-	if p.Shop != nil {
+	switch {
+	case p.Shop.isTrial():
+		b.WriteString(p.backEndSteps())
+	case p.Shop != nil:
 		b.WriteString(p.proxySteps() + p.backEndSteps() + p.backupSteps())
 	}
 	return b.String()
