@@ -97,11 +97,17 @@ func (s *Service) CompleteWatched(ctx context.Context, c *Checkout, attempt int,
 	return err
 }
 
+// Now returns the time by which the service dates changes: this node's clock, corrected if the other nodes outvote it. It has
+// the ledger's precision.
+func (s *Service) Now() time.Time { return s.now() }
+
 // WatchesDue returns a channel that receives a value when [Service.Run] has found a watch that is due.
 func (s *Service) WatchesDue() <-chan struct{} { return s.watchesDue }
 
 func (s *Service) reportDueWatches() {
-	if s.checkGate() != nil {
+	// A clock that is ahead would postpone later checks, and cancel payments that have not expired.
+	mayBeAhead := s.carts.Moment().Doubt < 0
+	if mayBeAhead || s.checkGate() != nil {
 		return
 	}
 	select {

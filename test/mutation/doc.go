@@ -1,4 +1,4 @@
-// Package mutation tests the checkers of the two simulations, in test/sim and cart/checkout, and the histories in test/owners.
+// Package mutation tests the checkers in test/sim, cart/checkout, internal/engine/payment and test/owners.
 // It plants one bug after another in the sources, and requires the intended checker to catch each. The default tier only
 // checks that the bugs still apply.
 //

@@ -99,7 +99,7 @@ func TestPlansSurviveGrowth(t *testing.T) {
 			url := server.Database(t, name)
 			n := open(t, url+"&pool_max_conns=1", Options{})
 			for range analyzedSales {
-				n.purchase(offerWithHolds(1))
+				n.managedPurchase(offerWithHolds(1))
 			}
 			if analyzedSales >= 0 {
 				execute(t, url, "VACUUM ANALYZE")
@@ -109,6 +109,8 @@ func TestPlansSurviveGrowth(t *testing.T) {
 				paying := n.Reserve(offerWithHolds(1))
 				n.findObstacles(paying)
 				n.FailPayment(paying, 1)
+				n.managedPurchase(offerWithHolds(1))
+				n.refundLatePayment()
 			}
 			for range 6 {
 				work()
@@ -122,6 +124,7 @@ func TestPlansSurviveGrowth(t *testing.T) {
 				INSERT INTO cartd_ledger_turns SELECT id, id, 0, 1 FROM ids;
 				INSERT INTO cartd_ledger_payments SELECT id, 1, 0, 0, 1, 0, '' FROM ids;
 				INSERT INTO cartd_ledger_reservations SELECT id, id, 1, 1e15 FROM ids;
+				INSERT INTO cartd_ledger_watches SELECT id, 1, 1, 1e15, '', '', 1e15, NULL, FALSE, NULL, FALSE FROM ids;
 				INSERT INTO cartd_ledger_holds SELECT id, id, 1, FALSE FROM ids;
 				INSERT INTO cartd_ledger_hold_counters SELECT id, 1 FROM ids;
 				CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()`)

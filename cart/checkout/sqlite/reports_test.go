@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
@@ -85,4 +86,21 @@ func TestListsAndSalesDoNotShareAConnection(t *testing.T) {
 	rows, err := l.List(t.Context(), checkout.Query{Limit: 9})
 	s.Check(err)
 	s.Equal("listed", len(rows), 1)
+}
+
+// The table keeps ended watches for a year, and every node polls it once a second.
+func TestPollsReadOnlyLiveWatches(t *testing.T) {
+	p := planner{openDatabase(t), new(strings.Builder)}
+	l, now := sqlledger.New(p, sqlledger.Options{}, nil), time.Now()
+	for name, query := range map[string]func() error{
+		"Due":          func() error { _, err := l.Due(t.Context(), now, checkout.ID{}, 1); return err },
+		"LeaseWatches": func() error { _, err := l.LeaseWatches(t.Context(), now, 1); return err },
+		"Stats":        func() error { _, err := l.Stats(t.Context()); return err },
+		"OpenRefunds":  func() error { _, err := l.OpenRefunds(t.Context(), 1); return err },
+	} {
+		p.plans.Reset()
+		if err := query(); err != nil || !strings.Contains(p.plans.String(), "cartd_ledger_live_watches") {
+			t.Errorf("%s does not use the index of live watches (error: %v): %s", name, err, p.plans)
+		}
+	}
 }

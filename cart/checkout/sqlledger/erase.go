@@ -12,6 +12,8 @@ const (
 	erasedAmong = "SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased"
 	ofErased    = "cart IN (" + erasedAmong + ")"
 	erasedIDs   = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
+	// allErasedIDs also yields the checkouts that were erased by their own ids.
+	allErasedIDs = erasedIDs + " UNION " + erasedAmong
 )
 
 // unsoldPolicy says what an erasure does with the uncompleted checkouts of guests.
@@ -29,13 +31,13 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 	const unsold = erasedIDs + ` AND state <> 'completed' AND (@all OR customer IS NOT NULL)
 		AND (SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = cartd_ledger_checkouts.id) = 0`
 	t.add(Args{"carts": carts, "all": policy == deleteUnsold},
-		erasedIDs+" ORDER BY id FOR UPDATE",
+		"SELECT id FROM cartd_ledger_checkouts WHERE id IN ("+allErasedIDs+") ORDER BY id FOR UPDATE",
 		"UPDATE cartd_ledger_payments SET failed = started, reference = '' WHERE checkout IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_attempts WHERE checkout IN ("+unsold+")",
 		// A live watch keeps its reference, so that a late payment is refunded.
 		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND due_at IS NULL",
 		updateWatch+"erased = TRUE WHERE checkout IN ("+unsold+")",
-		updateWatch+"fields_hash = '' WHERE fields_hash <> '' AND checkout IN ("+erasedIDs+" UNION "+erasedAmong+")",
+		updateWatch+"fields_hash = '' WHERE fields_hash <> '' AND checkout IN ("+allErasedIDs+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_outbox WHERE "+ofErased+" AND subject NOT IN ("+erasedIDs+")",

@@ -2,7 +2,6 @@ package sqlledger
 
 import (
 	"context"
-	"time"
 
 	"cartd/cart/checkout"
 	"cartd/internal/engine/watch"
@@ -23,7 +22,7 @@ func joinedWatchArgs(id checkout.ID, w watch.Watch) Args {
 		"due": int64(0), "erased": false,
 	}
 	if w.Live {
-		args["due"] = millis(time.Now())
+		args["due"] = millis(w.StartedAt)
 	}
 	return args
 }

@@ -16,7 +16,7 @@ import (
 const (
 	maxRetained   = 64 << 20 // bytes; enough for one minute at about 900 sales per second
 	decisionBytes = 400      // memory per decision, excluding the row data that it points to
-	attemptBytes  = 128      // memory per earlier payment attempt, with a typical reference
+	attemptBytes  = 128      // memory per earlier payment attempt or watch, with a typical reference
 )
 
 // Retained keeps sales, cancellations, payment attempts and erasures in memory for as long as a database standby may be
@@ -60,7 +60,7 @@ func (d *decision) includes(other *decision) bool {
 }
 
 func (d *decision) size() int {
-	return decisionBytes + len(d.row.Goods) + len(d.row.Personal) + attemptBytes*len(d.row.EarlierAttempts)
+	return decisionBytes + len(d.row.Goods) + len(d.row.Personal) + attemptBytes*(len(d.row.EarlierAttempts)+len(d.row.Watches))
 }
 
 // Retain returns a Retained that keeps each change for lag.

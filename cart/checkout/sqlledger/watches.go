@@ -38,7 +38,8 @@ const (
 	itsWatches = "(SELECT string_agg(" + packedWatch + ", '\n') " +
 		"FROM cartd_ledger_watches WHERE cartd_ledger_watches.checkout = cartd_ledger_checkouts.id)"
 
-	selectNextCheck = "(SELECT min(due_at) FROM cartd_ledger_watches)"
+	// Without its WHERE clause, SQLite would read all watches instead of the partial index.
+	selectNextCheck = "(SELECT min(due_at) FROM cartd_ledger_watches WHERE due_at IS NOT NULL)"
 )
 
 var hasWatchTable = dialect.Exists(watchesTable)
@@ -133,18 +134,22 @@ func (l *Ledger) LeaseWatches(ctx context.Context, now time.Time, limit int) (le
 	return leases, err
 }
 
-// EndWatch ends a watch, unless it has changed since it was leased. If its checkout is gone, the watch is deleted, because an
-// erasure must leave no reference.
-func (l *Ledger) EndWatch(ctx context.Context, lease watch.Lease) error {
+// EndWatch ends a watch, unless it has changed since it was leased. It reports whether that has closed a refund that the nodes
+// owed. If the checkout is gone, the watch is deleted, because an erasure must leave no reference.
+func (l *Ledger) EndWatch(ctx context.Context, lease watch.Lease) (refunded bool, _ error) {
+	const unchanged = thisWatch + " AND coalesce(due_at, 0) = @until AND coalesce(quiet_since, 0) = @quiet"
 	args := Args{"id": lease.Checkout[:], "attempt": int64(lease.Attempt), "until": millis(lease.Until), "quiet": millis(lease.QuietSince)}
-	_, err := l.run(ctx, args,
-		endWatch+thisWatch+" AND coalesce(due_at, 0) = @until AND coalesce(quiet_since, 0) = @quiet",
-		"DELETE FROM "+watchesTable+thisWatch+" AND due_at IS NULL AND "+isOrphan)
-	return err
+	var t Transaction
+	// Without the lock, a concurrent erasure would keep the watch as live, and this transaction would keep it for its checkout.
+	t.add(args, lockCheckout)
+	closed := t.add(args, endWatch+unchanged+" AND refund_since IS NOT NULL AND NOT withheld RETURNING attempt")
+	t.add(args, endWatch+unchanged, "DELETE FROM "+watchesTable+thisWatch+" AND due_at IS NULL AND "+isOrphan)
+	err := l.db.Run(ctx, t)
+	return err == nil && closed.yielded(), err
 }
 
-// RecordRefund durably records that the payment of an attempt has bought nothing, and keeps its watch live. It reports false
-// if the attempt has completed its checkout after all.
+// RecordRefund durably records that the payment of an attempt has bought nothing. It reports false if the attempt has completed
+// its checkout after all. The first call restarts the watch, so that a check with an older reply cannot end it.
 //
 // The refund is withheld if the ledger may have lost the attempt's sale: it is missing data, was restored or had a loss
 // accepted since the attempt started, or lacks the attempt for another reason than an erasure.
@@ -153,6 +158,8 @@ func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, 
 		predatesLoss = "EXISTS (SELECT 1 FROM cartd_ledger_searches WHERE through >= cartd_ledger_watches.started_at AND " +
 			"(region = '" + markAccepted + "' OR region LIKE '" + markRestored + "%'))"
 		isUnknown = "(" + isOrphan + " OR NOT EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND started >= @attempt))"
+		record    = "refund_since = coalesce(refund_since, @now), due_at = CASE WHEN refund_since IS NULL THEN @due ELSE due_at END, " +
+			"quiet_since = CASE WHEN refund_since IS NULL THEN @now ELSE quiet_since END"
 	)
 	expected, pending := l.expected.get()
 	if pending {
@@ -161,8 +168,8 @@ func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, 
 	args := watchArgs(id, attempt, now)
 	withheld := "(NOT (" + expected.intact(args) + ") OR " + predatesLoss + " OR (" + isUnknown + " AND NOT erased))"
 	var t Transaction
-	recorded := t.add(args, lockCheckout, updateWatch+"refund_since = coalesce(refund_since, @now), due_at = coalesce(due_at, @due), "+
-		"withheld = "+withheld+thisWatch+" AND NOT "+hasSold+" RETURNING "+refundColumns)
+	recorded := t.add(args, lockCheckout,
+		updateWatch+record+", withheld = "+withheld+thisWatch+" AND NOT "+hasSold+" RETURNING "+refundColumns)
 	if err := l.db.Run(ctx, t); err != nil || !recorded.yielded() {
 		return watch.Refund{}, false, err
 	}

@@ -94,8 +94,7 @@ func (k *checker) check(ctx context.Context, w watch.Watch, p purpose) (void boo
 	}
 	pending := k.isPending(w.Attempt)
 	if w.Reference == "" {
-		interrupted := pending && k.attempt(w.Attempt).Reference == "" && now().Sub(w.StartedAt) >= watch.MinInterval
-		if interrupted {
+		if pending && k.wasInterrupted(w.Attempt) {
 			return false, k.fail(ctx, w.Attempt)
 		}
 		return !pending, nil
@@ -108,7 +107,18 @@ func (k *checker) check(ctx context.Context, w watch.Watch, p purpose) (void boo
 	if err != nil {
 		return false, err
 	}
-	return reply.State == Failed && !pending, k.apply(ctx, w, action, reply)
+	if err := k.apply(ctx, w, action, reply); err != nil {
+		return false, err
+	}
+	// The latest reply may be that to a refund. An endpoint that keeps no record of a free order says "paid" again afterward.
+	return k.replies[w.Attempt].State == Failed && !pending, nil
+}
+
+// wasInterrupted reports whether the request that started an attempt is over, and has stored no reference. It looks at the
+// watch, because a back end can set the attempt's reference.
+func (k *checker) wasInterrupted(attempt int) bool {
+	w, _ := k.checkout.Watch(attempt)
+	return w.Reference == "" && k.checkouts.Now().Sub(w.StartedAt) >= watch.MinInterval
 }
 
 // apply brings the ledger in line with a reply.

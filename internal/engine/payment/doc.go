@@ -20,5 +20,6 @@
 //
 // Some providers take the money when the shop asks for a payment's status. Such a call can still be in flight when another
 // check ends the attempt. The call that ends a watch therefore begins at least [watch.MinInterval] after a node saw the attempt
-// end, whoever ended it. By then, every call for the status is over.
+// end, whoever ended it. By then, every call for the status is over, if the nodes' clocks differ by less than 3 s. With a
+// larger difference, a payment is missed only if the reply to such a call is lost as well.
 package payment

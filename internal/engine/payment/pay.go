@@ -174,6 +174,9 @@ func (p *payer) start(ctx context.Context) (again bool, err error) {
 // cancelRival ends the pending attempt of another checkout of the cart. It returns the rival as an error if the attempt stays pending.
 func (p *payer) cancelRival(ctx context.Context, rival *checkout.PaymentPendingError) error {
 	k, err := p.newChecker(ctx, rival.Checkout, trusted)
+	if errors.Is(err, checkout.ErrNotFound) {
+		return nil // its attempt has ended, and an erasure has deleted it
+	}
 	if err != nil {
 		return err
 	}

@@ -11,9 +11,10 @@ import (
 // delivered stays paid forever.
 const ReviewPeriod = 30 * 24 * time.Hour
 
-// refund returns the money of a payment that can never complete its checkout.
+// refund returns the money of a payment that can never complete its checkout. Later checks follow the refund until its
+// watch ends.
 func (k *checker) refund(ctx context.Context, w watch.Watch) error {
-	began := now()
+	began := k.checkouts.Now()
 	var r watch.Refund
 	var owed bool
 	err := k.callLedger(ctx, func(ctx context.Context) (err error) {
@@ -35,16 +36,10 @@ func (k *checker) refund(ctx context.Context, w watch.Watch) error {
 	if err := k.awaitSlot(ctx); err != nil {
 		return err
 	}
-	reply, err := k.call(ctx, k.newCall(Refund, w))
-	if err != nil {
+	if _, err := k.call(ctx, k.newCall(Refund, w)); err != nil {
 		k.refundsFailed.Add(1)
 		log.Warn("cannot refund a payment that bought nothing; retrying", "error", err)
 		return err
 	}
-	if reply.State != Failed {
-		return nil // the provider is still working on it
-	}
-	k.refunded.Add(1)
-	log.Info("refunded a payment that bought nothing")
-	return k.restart(ctx, k.id, w.Attempt) // the next check confirms the refund, and ends the watch
+	return nil
 }

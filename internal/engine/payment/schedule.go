@@ -40,7 +40,7 @@ type runner struct {
 // checkDue starts checks until no watch is due. It leases only as many as can start at once, and leaves the others to other nodes.
 func (r *runner) checkDue(ctx context.Context) {
 	for r.awaitCapacity(ctx) {
-		free, leasedAt := maxChecks-len(r.busy), now()
+		free, leasedAt := maxChecks-len(r.busy), r.checkouts.Now()
 		var leases []watch.Lease
 		err := r.callLedger(ctx, func(ctx context.Context) (err error) {
 			leases, err = r.ledger.LeaseWatches(ctx, leasedAt, free)
@@ -98,5 +98,19 @@ func (s *Service) checkLease(ctx context.Context, lease watch.Lease, leasedAt ti
 	if !needless {
 		return nil
 	}
-	return s.callLedger(ctx, func(ctx context.Context) error { return s.ledger.EndWatch(ctx, lease) })
+	return s.end(ctx, lease)
+}
+
+// end ends a watch, and reports its refund. Calls for a refund can repeat or lose their replies, but a watch ends once.
+func (s *Service) end(ctx context.Context, lease watch.Lease) error {
+	var refunded bool
+	err := s.callLedger(ctx, func(ctx context.Context) (err error) {
+		refunded, err = s.ledger.EndWatch(ctx, lease)
+		return err
+	})
+	if refunded {
+		s.refunded.Add(1)
+		s.log.Info("refunded a payment that bought nothing", "checkout", checkout.ID(lease.Checkout).String(), "attempt", lease.Attempt)
+	}
+	return err
 }

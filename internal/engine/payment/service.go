@@ -21,7 +21,7 @@ const RequestTimeout = 25 * time.Second
 type Ledger interface {
 	LeaseWatches(ctx context.Context, now time.Time, limit int) ([]watch.Lease, error)
 	RestartWatches(ctx context.Context, id checkout.ID, attempts []int, now time.Time) error
-	EndWatch(ctx context.Context, lease watch.Lease) error
+	EndWatch(ctx context.Context, lease watch.Lease) (refunded bool, _ error)
 	RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ watch.Refund, owed bool, _ error)
 }
 
@@ -51,7 +51,7 @@ func New(o Options) *Service {
 
 // Stats counts a node's refunds since startup.
 type Stats struct {
-	Refunded        int64 // refunds that the endpoint has confirmed
+	Refunded        int64 // confirmed refunds whose watches this node has ended
 	RefundsFailed   int64 // calls for a refund that ended in an error
 	RefundsWithheld int64 // refunds that this node was the first to leave to staff
 }
@@ -85,9 +85,6 @@ type Result struct {
 
 var trusted = cart.Access{Trusted: true}
 
-// now has the ledger's precision, so that a time equals its stored form.
-func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
-
 // detach returns the context of a request. A client that disconnects must not interrupt a payment halfway.
 func detach(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout)
@@ -104,7 +101,7 @@ func (s *Service) callLedger(ctx context.Context, call func(context.Context) err
 }
 
 func (s *Service) restart(ctx context.Context, id checkout.ID, attempts ...int) error {
-	return s.callLedger(ctx, func(ctx context.Context) error { return s.ledger.RestartWatches(ctx, id, attempts, now()) })
+	return s.callLedger(ctx, func(ctx context.Context) error { return s.ledger.RestartWatches(ctx, id, attempts, s.checkouts.Now()) })
 }
 
 func hasReason(err error, reason rules.Reason) bool {

@@ -24,7 +24,7 @@ type Watch struct {
 	StartedAt time.Time `json:"started_at"`
 	Reference string    `json:"reference"` // empty until the endpoint has created the payment
 	Live      bool      `json:"live"`      // checks are scheduled
-	// FieldsHash identifies the shopper's form fields. It is personal data, so it is never copied to a file or another ledger.
+	// FieldsHash identifies the shopper's form fields. It is personal data, so neither a sales file nor a join copies it.
 	FieldsHash string `json:"-"`
 }
 
