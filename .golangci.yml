@@ -92,7 +92,9 @@ linters:
             - ${config-path}/cart/store/**
             - ${config-path}/internal/engine/guest/**
             - ${config-path}/internal/engine/hold/**
+            - ${config-path}/internal/engine/payment/**
             - ${config-path}/internal/engine/privacy/**
+            - ${config-path}/internal/engine/watch/**
             - "!$test"
           allow:
             - $gostd
@@ -111,6 +113,7 @@ linters:
             - golang.org/x/net/idna
             - golang.org/x/sync/errgroup
             - golang.org/x/text/unicode/norm
+            - golang.org/x/time/rate
         # Inside package cart, imports run from requests to jobs and memory, and from those to support. Any package in
         # cart/internal may import only support, so a new one starts out as a job.
         cart-layers:

@@ -39,6 +39,7 @@ POST   /v1/carts/{cart_id}/checkout                    404    200   404         
 GET    /v1/checkouts/{checkout_id}                     404    200   404         404    404          404      404   200        404          404       200   200     401
 POST   /v1/checkouts/{checkout_id}/cancel              404    200   404         404    404          404      404   200        404          404       403   403     401
 POST   /v1/checkouts/{checkout_id}/complete            403    403   403         403    403          403      403   200        404          404       403   403     401
+POST   /v1/checkouts/{checkout_id}/settle              404    200   404         404    404          404      404   200        404          404       403   403     401
 POST   /v1/checkouts/{checkout_id}/erase               401    401   401         401    401          403      403   403        403          403       200   403     401
 POST   /v1/me/cart/merge                               401    401   401         401    401          200      200   403        200          200       403   403     401
 POST   /v1/carts                                       201    201   201         201    201          403      403   201        403          403       403   403     401
@@ -87,6 +88,8 @@ POST   /v1/me/cart/merge                               401    401   401         
 // paymentAccess is like customerCartAccess for a checkout with a pending payment attempt.
 const paymentAccess = `
 route                                                      nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin support bad
+POST   /v1/checkouts/{checkout_id}/pay                     404    404   404         404    404          409      404   409        409          404       403   403     401
+POST   /v1/checkouts/{checkout_id}/settle                  404    404   404         404    404          200      404   200        200          404       403   403     401
 POST   /v1/checkouts/{checkout_id}/payments                403    403   403         403    403          403      403   200        200          404       403   403     401
 PATCH  /v1/checkouts/{checkout_id}/payments/{attempt}      403    403   403         403    403          403      403   200        200          404       403   403     401
 POST   /v1/checkouts/{checkout_id}/payments/{attempt}/fail 403    403   403         403    403          403      403   200        200          404       403   403     401

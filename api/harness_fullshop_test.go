@@ -19,6 +19,7 @@ import (
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
+	"cartd/internal/engine/payment"
 	"cartd/internal/jwtauth"
 )
 
@@ -78,6 +79,10 @@ func (s *shop) with(change func(*Options)) *shop {
 func (s *shop) withLedger(l checkout.Ledger) *shop {
 	return s.with(func(o *Options) {
 		o.Checkouts = checkout.New(checkout.Options{Carts: longTimeoutCarts{s.service}, Ledger: l, Quotes: o.Quotes})
+		o.Payments = nil
+		if watches, ok := l.(payment.Ledger); ok {
+			o.Payments = payment.New(payment.Options{Checkouts: o.Checkouts, Ledger: watches, Endpoint: endpointFunc(staysOpen)})
+		}
 	})
 }
 

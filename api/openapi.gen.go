@@ -440,8 +440,8 @@ type CheckoutList struct {
 
 // CheckoutPay The parameters for paying for a checkout. `null` is the same as omitting a field.
 type CheckoutPay struct {
-	// Fields The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
-	// cartd passes them to the payment endpoint's `create`, and does not store them.
+	// Fields The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096,
+	// within the limit of 64 KiB for the body. cartd passes them to the payment endpoint's `create`, and does not store them.
 	Fields map[string]string `json:"fields,omitempty"`
 }
 

@@ -255,6 +255,9 @@ func (w *walk) separateFixtures(path string, header http.Header) map[string]stri
 	if strings.HasPrefix(path, paymentsRoute) || path == completeRoute {
 		guest = w.paying(guest)
 	}
+	if path == payRoute {
+		guest = w.priced(guest)
+	}
 	if path == eraseRoute { // only a closed checkout can lose its options
 		w.send(guest.request("POST "+cancelRoute, w.storefront...)).want(http.StatusOK)
 	}

@@ -563,7 +563,7 @@ func TestSessionDropsStaleContext(t *testing.T) {
 func TestSessionWaitsForTheShop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		session := &Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
-			time.Sleep(22 * time.Second)
+			time.Sleep(25 * time.Second)
 			if err := r.Context().Err(); err != nil {
 				return nil, err
 			}
@@ -577,6 +577,12 @@ func TestSessionWaitsForTheShop(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := carts.OpenCheckoutWithResponse(t.Context(), "x", ExpectTotal(Money{Amount: 1, Currency: "EUR"})); err != nil {
+			t.Error(err)
+		}
+		if _, err := carts.PayCheckoutWithResponse(t.Context(), "x", CheckoutPay{}); err != nil {
+			t.Error(err)
+		}
+		if _, err := carts.SettleCheckoutWithResponse(t.Context(), "x"); err != nil {
 			t.Error(err)
 		}
 	})

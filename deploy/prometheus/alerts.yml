@@ -396,7 +396,7 @@ groups:
           severity: critical
         annotations:
           summary: "Requests from {{ $labels.instance }} to the shop's {{ $labels.endpoint }} endpoint are failing"
-          description: "{{ $value | humanizePercentage }} of them fail, so shoppers see no total and cannot open a checkout. Carts stay writable."
+          description: "{{ $value | humanizePercentage }} of them fail, so shoppers cannot check out or pay. Carts stay writable."
           runbook_url: docs/operations.md#the-shops-endpoint-fails
 
       - alert: CartdShopOverloaded
@@ -406,7 +406,7 @@ groups:
           severity: warning
         annotations:
           summary: "Too many calls on {{ $labels.instance }} are waiting for the shop's {{ $labels.endpoint }} endpoint"
-          description: "Some adds get no price, or some quotes no total. The endpoint is slow, or a client is sending made-up SKUs."
+          description: "Some adds get no price, some quotes no total, or some payments a 503. The endpoint is slow, or a client is sending made-up SKUs."
           runbook_url: docs/operations.md#the-shops-endpoint-fails
 
       - alert: CartdShopEndpointMissing
@@ -428,6 +428,16 @@ groups:
           summary: "Payment attempts are still pending after their checkouts expired"
           description: "{{ $value }} attempts block other checkouts of their carts. Shoppers may have paid without getting an order."
           runbook_url: docs/operations.md#a-payment-stays-pending
+
+      - alert: CartdRefundFailing
+        expr: max(cartd_payment_refunds_oldest_owed_seconds) > 900
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A refund keeps failing"
+          description: "A shopper's payment bought nothing, and has not been refunded for {{ $value | humanizeDuration }}."
+          runbook_url: docs/operations.md#a-refund-fails
 
       - alert: CartdLedgerDown
         expr: cartd_ledger_reachable == 0

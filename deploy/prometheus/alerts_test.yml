@@ -235,8 +235,25 @@ tests:
           - exp_labels: {severity: critical, instance: a, endpoint: quote}
             exp_annotations:
               summary: "Requests from a to the shop's quote endpoint are failing"
-              description: "50% of them fail, so shoppers see no total and cannot open a checkout. Carts stay writable."
+              description: "50% of them fail, so shoppers cannot check out or pay. Carts stay writable."
               runbook_url: docs/operations.md#the-shops-endpoint-fails
+
+  - name: a refund that stays owed fires once for all nodes, but one that is made after a few tries does not
+    interval: 1m
+    input_series:
+      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="a"}', values: '0+60x10 0x8 0+60x20 0x5'}
+      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="b"}', values: '0+60x10 0x8 0+60x20 0x5'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: CartdRefundFailing, exp_alerts: []}
+      - eval_time: 40m
+        alertname: CartdRefundFailing
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A refund keeps failing"
+              description: "A shopper's payment bought nothing, and has not been refunded for 20m 0s."
+              runbook_url: docs/operations.md#a-refund-fails
+      - {eval_time: 42m, alertname: CartdRefundFailing, exp_alerts: []}
 
   - name: each double sale alerts for an hour, even if it is found before the first scrape
     interval: 1m

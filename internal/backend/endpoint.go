@@ -131,6 +131,7 @@ func (e *endpoint) post(ctx context.Context, client *http.Client, body []byte) (
 	defer response.Body.Close()
 	trace.SpanFromContext(ctx).SetAttributes(semconv.HTTPResponseStatusCode(response.StatusCode))
 	if failure := checkStatus(response.StatusCode); failure != nil {
+		failure.StatusCode = response.StatusCode
 		return nil, failure
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))

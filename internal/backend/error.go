@@ -28,8 +28,9 @@ func (c Cause) String() string {
 
 // Error reports why an endpoint gave no usable result. Its message is one line for the operator, without the URL.
 type Error struct {
-	Cause   Cause
-	message string
+	Cause      Cause
+	StatusCode int // of the response, if the cause is Status or Redirect
+	message    string
 }
 
 func (e *Error) Error() string { return e.message }
@@ -39,7 +40,7 @@ const maxMessage = 400
 
 // errorf returns an error whose message is safe to print, although the arguments may contain the shop's text.
 func errorf(cause Cause, format string, args ...any) *Error {
-	return &Error{cause, strings.Map(func(r rune) rune {
+	return &Error{Cause: cause, message: strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return unicode.ReplacementChar
 		}

@@ -48,5 +48,5 @@ func joinWarnings(warnings ...*Error) *Error {
 	if messages == nil {
 		return nil
 	}
-	return &Error{Invalid, strings.Join(messages, "; ")}
+	return &Error{Cause: Invalid, message: strings.Join(messages, "; ")}
 }

@@ -40,9 +40,13 @@ type fakeShop struct {
 	log      strings.Builder
 }
 
+// connKey is the key of a request's connection in its context.
+type connKey struct{}
+
 func newShop(t *testing.T, handler http.HandlerFunc) *fakeShop {
 	s := &fakeShop{t: t, conns: make(chan net.Conn), done: make(chan struct{}), handler: handler}
 	server := &http.Server{Handler: s}
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
 	go server.Serve(s) //nolint:errcheck // it ends with ErrServerClosed
 	t.Cleanup(func() {
 		synctest.Wait()

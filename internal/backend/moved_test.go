@@ -22,7 +22,7 @@ func TestRequestsFollowTheShopsName(t *testing.T) {
 		e := newEndpoint("quote", options, 1)
 		defer e.client.CloseIdleConnections()
 		call := func() {
-			if _, err := e.post(t.Context(), nil); err != nil {
+			if _, err := e.post(t.Context(), e.client, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

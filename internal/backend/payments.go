@@ -16,7 +16,7 @@ const (
 	maxPaymentCalls    = 256 // in flight or waiting
 )
 
-// PaymentOptions configures [Payments]. All fields are required.
+// PaymentOptions configures [Payments]. [Payments.Call] needs all fields.
 type PaymentOptions struct {
 	CheckoutJSON func(*checkout.Checkout) []byte
 	// CheckPage returns an error unless shoppers may be sent to the URL. The error completes the sentence "The URL is".
@@ -77,7 +77,9 @@ func (p *Payments) Call(ctx context.Context, call payment.Call) (payment.Reply, 
 	return reply, err
 }
 
-// Check sends the action "check", which has no effect in the shop.
-func (p *Payments) Check(ctx context.Context) error {
+// CheckPayments sends the action "check" to a payment endpoint. It has no effect in the shop.
+func CheckPayments(ctx context.Context, o Options) error {
+	p := NewPayments(o, PaymentOptions{})
+	defer p.Close()
 	return p.endpoint.call(ctx, []byte(`{"type":"payment","action":"check"}`), checkIsObject)
 }

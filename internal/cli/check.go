@@ -35,9 +35,10 @@ func checkCommand(environ []string) *cobra.Command {
 		Short: "Validate the settings of serve, their files and the shop's endpoints",
 		Long: "Validate the flags and variables of serve, and read the files that they name. Exit with 0 if they are valid, or with\n" +
 			"2 and the error that serve would print.\n\n" +
-			"Then send one sample request each to --" + catalogURLFlag + " and --" + quoteURLFlag + ", if they are set, " +
-			"and print the results. Exit with 1\n" +
-			"if a response is missing or invalid. Before starting a node, use --offline: a node runs well without the shop.\n" +
+			"Then send one sample request each to --" + catalogURLFlag + ", --" + quoteURLFlag + " and --" + paymentURLFlag + ", if they are set, " +
+			"and print the\n" +
+			"results. Exit with 1 if a response is missing or invalid, or if the payment endpoint accepts a wrong signature.\n" +
+			"Before starting a node, use --offline: a node runs well without the shop.\n" +
 			"A sample with a sales limit is also looked up in another case, which the endpoint must not list.\n\n" +
 			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It does\n" +
 			"not check that ports are free, that the store is writable or that other nodes respond.",
@@ -52,6 +53,7 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := c.checkDataDir(); err != nil {
 				return usageError{err}
 			}
+			warnAboutPayments(cmd.ErrOrStderr(), c.node())
 			if err := shop.run(cmd.Context(), cmd.OutOrStdout(), c.node()); err != nil {
 				return err
 			}
@@ -88,7 +90,7 @@ type shopCheck struct {
 }
 
 func (s *shopCheck) flags(f *pflag.FlagSet) {
-	f.BoolVar(&s.offline, "offline", false, "do not call --"+catalogURLFlag+" and --"+quoteURLFlag)
+	f.BoolVar(&s.offline, "offline", false, "do not call the shop's endpoints")
 	f.StringVar(&s.sku, "sample-sku", "SAMPLE", "SKU to send to the shop's endpoints; name a real product to check its fields")
 	f.StringVar(&s.currency, "sample-currency", "EUR", "currency to send to the shop's endpoints")
 	f.StringToStringVar(&s.options, "sample-options", nil, "`options` to send to --"+catalogURLFlag+" with the SKU, such as size=42,color=red")
@@ -114,7 +116,7 @@ func (s *shopCheck) loadProducts(cmd *cobra.Command, source reload.CatalogSource
 
 // run prints one result for each configured endpoint, and returns an error if any of them failed.
 func (s *shopCheck) run(ctx context.Context, out io.Writer, c node.Config) error {
-	hasEndpoint := c.Shop.CatalogURL != "" || c.Shop.QuoteURL != ""
+	hasEndpoint := c.Shop.CatalogURL != "" || c.Shop.QuoteURL != "" || c.Shop.PaymentURL != ""
 	if s.offline || !hasEndpoint {
 		return nil
 	}
@@ -142,6 +144,11 @@ func (s *shopCheck) run(ctx context.Context, out io.Writer, c node.Config) error
 		began := time.Now()
 		result, err := s.quote(ctx, options(url), listing)
 		report(quoteURLFlag, began, result, err)
+	}
+	if url := c.Shop.PaymentURL; url != "" {
+		began := time.Now()
+		err := checkPaymentEndpoint(ctx, options(url))
+		report(paymentURLFlag, began, "accepts the signature, and rejects a wrong one", err)
 	}
 	return failure
 }

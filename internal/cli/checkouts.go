@@ -255,13 +255,22 @@ func printCheckoutFacts(w io.Writer, c *api.Checkout) {
 		printFact(w, "expires", inUTC(c.ExpiresAt))
 	}
 	if p := c.Payment; p != nil {
-		printFact(w, "payment", fmt.Sprintf("attempt %d, %s, started %s", p.Attempt, p.State, inUTC(p.StartedAt)))
+		printFact(w, "payment", fmt.Sprintf("%s, started %s", describeAttempt(*p), inUTC(p.StartedAt)))
 		printFact(w, "reference", orEmpty(p.Reference))
 		printFact(w, "idempotency key", orEmpty(p.IdempotencyKey))
 	}
 	for _, p := range c.OtherPayments {
-		printFact(w, "other payment", fmt.Sprintf("attempt %d, %s, reference %s", p.Attempt, p.State, orEmpty(p.Reference)))
+		printFact(w, "other payment", fmt.Sprintf("%s, reference %s", describeAttempt(p), orEmpty(p.Reference)))
 	}
+}
+
+// describeAttempt returns the number and state of an attempt, and marks one that the payment endpoint created.
+func describeAttempt(p api.Payment) string {
+	text := fmt.Sprintf("attempt %d, %s", p.Attempt, p.State)
+	if p.Managed != nil && *p.Managed {
+		text += ", managed by cartd"
+	}
+	return text
 }
 
 // printReceipt prints the lines, adjustments and total, with the amounts in a column on the left.

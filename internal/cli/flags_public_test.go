@@ -95,3 +95,12 @@ func TestPerAddressLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestDailyPaymentsLimit(t *testing.T) {
+	for args, want := range map[string]int{"": 500, "--rate-limit 40": 1000, "--daily-payments 7": 7, "--daily-payments 0": 0, "--dev": 0} {
+		c := mustParse(t, strings.Fields(args)...)
+		if got := c.guard().DailyPayments; got != want {
+			t.Errorf("%q: got %d, want %d", args, got, want)
+		}
+	}
+}

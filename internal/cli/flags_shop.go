@@ -23,7 +23,7 @@ import (
 const (
 	catalogURLFlag = status.CatalogURL
 	quoteURLFlag   = status.QuoteURL
-	paymentURLFlag = "payment-url"
+	paymentURLFlag = status.PaymentURL
 
 	// maxQuoteTimeout keeps a request that calls both endpoints and the ledger within the server's write timeout.
 	maxQuoteTimeout = 10 * time.Second

@@ -20,10 +20,11 @@ type shopFlags struct {
 	shop, url        string
 	proxies          []string
 	noQuote, noLogin bool
+	noPayment        bool
 }
 
 // flagsThatNeedShop lists the flags that have no meaning without --shop.
-var flagsThatNeedShop = []string{"url", "proxy", "no-quote", "no-login"}
+var flagsThatNeedShop = []string{"url", "proxy", "no-quote", "no-payment", "no-login"}
 
 func (s *shopFlags) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.shop, "shop", "", "address of the shop's pages and back end, such as https://shop.example; writes a complete setup")
@@ -31,6 +32,7 @@ func (s *shopFlags) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.proxies, "proxy", nil,
 		"IP address or range from which HAProxy connects to the nodes; required with --shop and --nodes; may be repeated")
 	f.BoolVar(&s.noQuote, "no-quote", false, "with --shop: the shop has no quote endpoint for discounts, shipping and tax")
+	f.BoolVar(&s.noPayment, "no-payment", false, "with --shop: the shop has no payment endpoint, because its back end starts and ends payments")
 	f.BoolVar(&s.noLogin, "no-login", false, "with --shop: the shop does not sign tokens for its customers")
 	program.NoVariable(f.Lookup("shop"))
 	for _, name := range flagsThatNeedShop {
@@ -69,7 +71,7 @@ func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.S
 	if err := s.checkRegion(nodes); err != nil {
 		return nil, err
 	}
-	return &setup.Shop{Origin: origin.String(), URL: public, Proxies: s.proxies, Quote: !s.noQuote, Login: !s.noLogin}, nil
+	return &setup.Shop{Origin: origin.String(), URL: public, Proxies: s.proxies, Quote: !s.noQuote, Payment: !s.noPayment, Login: !s.noLogin}, nil
 }
 
 // isLocalNode reports whether a node on this machine can listen at u without a proxy.

@@ -64,6 +64,7 @@ func TestInitShop(t *testing.T) {
 	const origin = "https://xn--bcher-kva.example"
 	wantLines(t, files, "etc/cartd.env",
 		"CARTD_CORS_ORIGIN="+origin, "CARTD_WEBHOOK_URL="+origin+"/cartd/webhook", "CARTD_QUOTE_URL="+origin+"/cartd/quote",
+		"CARTD_PAYMENT_URL="+origin+"/cartd/payment",
 		"CARTD_PRODUCTS_STOCK=true", "CARTD_SEPARATE_GUEST_ORDERS=true", "CARTD_BACK_OFFICE_PAGE=true", "CARTD_TRUSTED_PROXY=127.0.0.1,::1")
 	wantLines(t, files, "backend.env", "CARTD_URL=https://carts.shop.example:8443")
 	wantLines(t, files, "Caddyfile", "https://carts.shop.example:8443 {")
@@ -78,12 +79,12 @@ func TestInitShop(t *testing.T) {
 	}
 }
 
-func TestInitShopWithoutQuoteAndLogin(t *testing.T) {
+func TestInitShopWithoutOptionalParts(t *testing.T) {
 	dir := t.TempDir()
-	files, report := mustInit(t, dir, append([]string{"--in-place", "--no-quote", "--no-login"}, shopArgs...)...)
+	files, report := mustInit(t, dir, append([]string{"--in-place", "--no-quote", "--no-payment", "--no-login"}, shopArgs...)...)
 	checkInPlace(t, dir, files)
 	got := strings.Join(variablesOf(t, files["etc/cartd.env"]+files["backend.env"]), "\n") + report
-	for _, unwanted := range []string{"/cartd/quote", "CARTD_JWT_", "jwt.secret"} {
+	for _, unwanted := range []string{"/cartd/quote", "/cartd/payment", "CARTD_JWT_", "jwt.secret"} {
 		if strings.Contains(got, unwanted) {
 			t.Errorf("the setup has %s:\n%s", unwanted, got)
 		}

@@ -5,8 +5,11 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/cart/checkout"
 	"cartd/internal/backend"
 	"cartd/internal/engine/payment"
+	"cartd/internal/engine/watch"
+	"cartd/internal/ops/status"
 )
 
 // payments holds a node's payment service and its client of the shop's payment endpoint. Both are nil without that endpoint.
@@ -47,4 +50,39 @@ func (n *Node) shutdownTimeout() time.Duration {
 		return payment.RequestTimeout + time.Second
 	}
 	return stopTimeout
+}
+
+// maxListedRefunds is how many refunds the status lists.
+const maxListedRefunds = 100
+
+// listRefunds reads the refunds that are owed or withheld. It makes no ledger call if there are none.
+func (s *sales) listRefunds(ctx context.Context, counts watch.Stats) {
+	if counts.Refunds+counts.Withheld == 0 {
+		s.refunds.Store(nil)
+		return
+	}
+	if refunds, err := s.ledger.OpenRefunds(ctx, maxListedRefunds); err == nil {
+		s.refunds.Store(&refunds)
+	}
+}
+
+// watchStatus returns the state of the watched payments and their refunds.
+func (n *Node) watchStatus() status.Watches {
+	var w status.Watches
+	if service := n.payments.service; service != nil {
+		s := service.Stats()
+		w.HasEndpoint, w.Refunded, w.RefundsFailed, w.RefundsWithheld = true, s.Refunded, s.RefundsFailed, s.RefundsWithheld
+	}
+	if counts := n.sales.counts.Load(); counts != nil {
+		c := counts.Watches
+		w.Live, w.Owed, w.OldestOwed, w.Withheld = c.Live, c.Refunds, c.OldestRefund, c.Withheld
+	}
+	if refunds := n.sales.refunds.Load(); refunds != nil {
+		for _, r := range *refunds {
+			w.Refunds = append(w.Refunds, status.Refund{
+				Checkout: checkout.ID(r.Checkout).String(), Attempt: r.Attempt, Reference: r.Reference, Since: r.Since, Withheld: r.Withheld,
+			})
+		}
+	}
+	return w
 }

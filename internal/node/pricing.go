@@ -97,6 +97,9 @@ func (n *Node) pricingStatus(doc *status.Document) *status.Pricing {
 	if p.shop != nil {
 		report.Endpoints = append(report.Endpoints, endpointStatus(doc, "quote", p.shop.Stats()))
 	}
+	if client := n.payments.client; client != nil {
+		report.Endpoints = append(report.Endpoints, endpointStatus(doc, status.PaymentEndpoint, client.Stats()))
+	}
 	return report
 }
 

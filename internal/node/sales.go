@@ -13,6 +13,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
+	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
@@ -31,6 +32,7 @@ type sales struct {
 	gate      gate
 	auditor   ledgerAuditor
 	counts    atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
+	refunds   atomic.Pointer[[]watch.Refund]  // the oldest that were owed or withheld then
 	webhooks  *webhook.Sender                 // nil if webhooks are disabled
 	standIns  []replication.Member            // the followers that last relieved this node; only for reviewFollowers
 }
@@ -160,6 +162,7 @@ func (s *sales) count(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, countLedgerEvery)
 	defer cancel()
 	if counts, err := s.polled().Stats(ctx); err == nil {
+		s.listRefunds(ctx, counts.Watches)
 		s.counts.Store(&counts)
 	}
 }
@@ -188,7 +191,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
-		HoldsRefused: c.HoldsRefused,
+		HoldsRefused: c.HoldsRefused, Watches: n.watchStatus(),
 		Payments: status.Payments{
 			Started: c.PaymentsStarted, Completed: c.PaymentsCompleted, Failed: c.PaymentsFailed, Blocked: c.PaymentPending,
 		},

@@ -79,7 +79,7 @@ func (n *Node) sharedSettings(doc *status.Document) []sharedSetting {
 		{"ledger-timeout", everywhere, c.Checkout.LedgerTimeout},
 		{"checkout-ttl", everywhere, c.Checkout.TTL},
 		{"separate-guest-orders", everywhere, c.Checkout.SeparateGuestOrders},
-		{"payment-url", perRegion | concealed, c.Shop.PaymentURL},
+		{status.PaymentURL, perRegion | concealed, c.Shop.PaymentURL},
 		{"webhook-url", everywhere | concealed, c.Checkout.WebhookURL},
 		{"webhook-secret", everywhere | concealed, n.webhookSecretsSetting()},
 		{"abandoned-after", everywhere, c.Checkout.AbandonedAfter},

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"cartd/api/shop"
 )
 
 const (
@@ -17,14 +19,6 @@ const (
 	firstOrder = 1001
 )
 
-// The states of a payment, as the payment endpoint reports them.
-const (
-	open       = "open"
-	processing = "processing"
-	paid       = "paid"
-	failed     = "failed"
-)
-
 // A payment is the test bank's record of one attempt.
 type payment struct {
 	reference string
@@ -32,7 +26,7 @@ type payment struct {
 	page      string   // the URL of the bank's page
 	back      *url.URL // where the shopper returns to, without scheme and host; may be nil
 
-	state   string
+	state   shop.PaymentState
 	paidAt  time.Time // when a processing payment succeeds
 	order   string
 	message string
@@ -81,34 +75,34 @@ func (b *bank) update(reference string, change func(*payment)) (payment, bool) {
 
 // advanceLocked confirms a late payment once its time has come, and gives a paid one its order number.
 func (b *bank) advanceLocked(p *payment) {
-	if p.state == processing && !time.Now().Before(p.paidAt) {
-		p.state = paid
+	if p.state == shop.PaymentProcessing && !time.Now().Before(p.paidAt) {
+		p.state = shop.PaymentPaid
 	}
-	if p.state == paid && p.order == "" {
+	if p.state == shop.PaymentPaid && p.order == "" {
 		p.order = strconv.Itoa(firstOrder + b.orders)
 		b.orders++
 	}
 }
 
 // act performs an action of the payment endpoint.
-func (p *payment) act(action string) {
-	canceled := action == "cancel" && p.state == open
-	if canceled || action == "refund" {
-		p.state = failed
+func (p *payment) act(action shop.Action) {
+	canceled := action == shop.ActionCancel && p.state == shop.PaymentOpen
+	if canceled || action == shop.ActionRefund {
+		p.state = shop.PaymentFailed
 	}
 }
 
 // decide applies the shopper's choice on the bank's page.
 func (p *payment) decide(choice string) {
-	if p.state != open {
+	if p.state != shop.PaymentOpen {
 		return
 	}
 	switch choice {
 	case "pay":
-		p.state = paid
+		p.state = shop.PaymentPaid
 	case "late":
-		p.state, p.paidAt = processing, time.Now().Add(LateDelay)
+		p.state, p.paidAt = shop.PaymentProcessing, time.Now().Add(LateDelay)
 	case "decline":
-		p.state, p.message = failed, "The test bank declined the payment."
+		p.state, p.message = shop.PaymentFailed, "The test bank declined the payment."
 	}
 }

@@ -17,8 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
-
 	"cartd/api/shop"
 )
 
@@ -28,7 +26,6 @@ type Shop struct {
 	server      http.Server
 	serving     sync.WaitGroup
 	bank        bank
-	verifier    *standardwebhooks.Webhook
 
 	saleEnded, down atomic.Bool
 	limit           atomic.Int64
@@ -51,11 +48,9 @@ func Start() (*Shop, error) {
 	mux.Handle("/quote", endpoints.Quote(func(_ context.Context, r shop.QuoteRequest) (shop.QuoteResponse, error) {
 		return quote(r.Cart), nil
 	}))
-	s.verifier, err = standardwebhooks.NewWebhookRaw(key)
-	if err != nil {
-		return nil, err
-	}
-	mux.HandleFunc("POST /payment", s.servePayment)
+	mux.Handle("/payment", endpoints.Payment(func(_ context.Context, r shop.PaymentRequest) (shop.PaymentResponse, error) {
+		return s.pay(r), nil
+	}))
 	mux.HandleFunc(BankPath, s.ServeBank)
 	s.server.ReadHeaderTimeout = 5 * time.Second
 	s.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

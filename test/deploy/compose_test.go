@@ -89,11 +89,11 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// accepted fails the test unless "cartd check" accepts args and environ. It returns the parsed configuration.
+// accepted fails the test unless "cartd check --offline" accepts args and environ. It returns the parsed configuration.
 func accepted(t *testing.T, args, environ []string) node.Config {
 	t.Helper()
 	var out strings.Builder
-	if code := cli.Run(t.Context(), append([]string{"check"}, args...), environ, &out, &out); code != 0 {
+	if code := cli.Run(t.Context(), append([]string{"check", "--offline"}, args...), environ, &out, &out); code != 0 {
 		t.Fatalf("cartd check %s: exit code %d: %s", args, code, &out)
 	}
 	c, err := cli.ParseServeFlags(args, environ)

@@ -97,6 +97,7 @@ func figures(t *testing.T) []figure {
 		{"second, burst of {40}", here, fmt.Sprint(defaults.Public.Guard.Burst)},
 		{"| `streams` | {400}", here, "defaultClientStreams"},
 		{"| `carts` | {50}", here, "defaultDailyCarts / 1000"},
+		{"| `payments` | {500}", here, "defaultDailyPayments"},
 		{"| `bytes` | {256 MiB}", here, "defaultDailyBytes"},
 		{"| `pages` | {16 MiB}", here, "defaultPageBytes"},
 		{"and `/openapi.yaml` in {10 s}", "api", "pagePeriod"},
@@ -133,11 +134,18 @@ func figures(t *testing.T) []figure {
 		{"other nodes for about {2 s}", "cart/postgres", "stallLimit + reapPause"},
 		{"an idle transaction after {1500 ms}", "cart/postgres", "stallLimit"},
 		{"intervals that grow to {10 minutes}", "cart/internal/pull", "maxRejectedDelay"},
+		{"payment call always gets {10 s}", "internal/engine/payment", "CallTimeout"},
+		{"the oldest has waited {5 minutes}", "internal/ops/status", "lateRefund"},
+		{"keep trying, at least every {10 minutes}", "internal/engine/watch", "MaxInterval"},
+		{"listing a payment after {30 days}", "internal/engine/payment", "ReviewPeriod"},
+		{"requests, which can take {25 s}", "internal/engine/payment", "RequestTimeout"},
 	}
 }
 
 // noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
-var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s"}
+var noFigures = []string{
+	"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s", "wait 30 s",
+}
 
 var (
 	quantity    = regexp.MustCompile(`\b(\d+|an?|each|every|first) (ms|s|second|minute|h|hour|day|KiB|MiB)s?\b`)

@@ -183,6 +183,9 @@ func startBackEnd(t *testing.T, o *handbook.Operator) (orders *sync.Map) {
 	mux.Handle("/cartd/quote", endpoints.Quote(func(context.Context, shop.QuoteRequest) (shop.QuoteResponse, error) {
 		return shop.QuoteResponse{Adjustments: []shop.Adjustment{{Type: shop.Shipping, Label: "Standard", Amount: harness.ShopShipping}}}, nil
 	}))
+	mux.Handle("/cartd/payment", endpoints.Payment(func(context.Context, shop.PaymentRequest) (shop.PaymentResponse, error) {
+		return shop.PaymentResponse{State: shop.PaymentFailed}, nil
+	}))
 	mux.Handle("/cartd/webhook", endpoints.Webhook(shop.Webhooks{
 		CheckoutCompleted: func(_ context.Context, e shop.Event[client.Checkout]) error {
 			if e.Data.OrderID != nil {

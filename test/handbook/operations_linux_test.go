@@ -49,6 +49,7 @@ var drills = []drill{
 		[]string{"The shop's endpoint fails", "Nodes differ in their endpoints", "A payment stays pending"},
 		[]string{"CartdShopFailing", "CartdShopOverloaded", "CartdShopEndpointMissing", "CartdPaymentsOverdue"},
 	},
+	{"refunds", refundsFail, []string{"A refund fails", "A refund is withheld"}, []string{"CartdRefundFailing"}},
 	{"order-dropped", orderIsDropped, []string{"Webhooks are not delivered"}, nil},
 	{"refuses-all", databaseRejectsAllWrites, []string{"The database rejects writes or logins"}, nil},
 	{"refuses-carts", databaseRejectsCarts, []string{"The database rejects writes or logins"}, []string{"CartdCartsRefused"}},

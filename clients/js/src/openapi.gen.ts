@@ -1933,8 +1933,8 @@ export interface components {
         /** @description The parameters for paying for a checkout. `null` is the same as omitting a field. */
         CheckoutPay: {
             /**
-             * @description The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096.
-             *     cartd passes them to the payment endpoint's `create`, and does not store them.
+             * @description The shop's own form fields, such as consent to its terms. Each name has 1 to 255 bytes, and each value up to 4,096,
+             *     within the limit of 64 KiB for the body. cartd passes them to the payment endpoint's `create`, and does not store them.
              */
             fields?: {
                 [key: string]: string;
@@ -2381,7 +2381,7 @@ export interface components {
                 [key: string]: string;
             };
             /**
-             * @description With `create`: the IP address of the caller of `pay`, if it is known.
+             * @description With `create`: the shopper's IP address. Absent if it is unknown, as when `pay` was called with an API key.
              * @example 192.0.2.7
              */
             client_address?: string;
@@ -5404,7 +5404,6 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CheckoutNotFound"];
-            409: components["responses"]["CheckoutConflict"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];

@@ -17,6 +17,7 @@ region: ""
 settings: {}
 #   cors-origin: [https://shop.example]
 #   jwt-issuer: https://login.shop.example/
+#   payment-url: https://shop.example/cartd/payment # needs shop.webhookSecretFile
 
 # An optional ConfigMap of CARTD_ variables. The chart's own settings take precedence.
 settingsConfigMap: cartd-settings

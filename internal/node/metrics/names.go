@@ -121,6 +121,12 @@ var (
 	mPaymentsOverdue = describe("payment_attempts_overdue",
 		"Payment attempts in the ledger that are pending although their checkout has expired.")
 
+	mWatches         = describe("payment_watches", "Payments of the payment endpoint that the nodes still check.")
+	mRefunds         = describe("payment_refunds_total", "Refunds that this node made, failed to make, or left to staff, by result.", "result")
+	mRefundsOwed     = describe("payment_refunds_owed", "Refunds in the ledger that the nodes have not confirmed yet.")
+	mRefundsOldest   = describe("payment_refunds_oldest_owed_seconds", "Age of the oldest refund that is owed.")
+	mRefundsWithheld = describe("payment_refunds_withheld", "Refunds in the ledger that are left to staff, because their sales may have been lost.")
+
 	mWebhooksUnsent  = describe("webhooks_unsent", "Webhooks in the ledger that are waiting for delivery.")
 	mWebhooksOldest  = describe("webhooks_oldest_unsent_seconds", "Age of the oldest webhook that is waiting for delivery.")
 	mWebhooksGivenUp = describe("webhooks_given_up", "Undelivered webhooks in the ledger that are no longer retried.")

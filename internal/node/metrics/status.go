@@ -290,6 +290,7 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.counter(mCheckoutsRefused, float64(p.Blocked), "payment-pending")
 	e.gauge(mPaymentsPending, float64(p.Pending))
 	e.gauge(mPaymentsOverdue, float64(p.Overdue))
+	e.watches(c.Watches)
 
 	w := c.Webhooks
 	e.gauge(mWebhooksUnsent, float64(w.Unsent))
@@ -297,6 +298,16 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.gauge(mWebhooksGivenUp, float64(w.GivenUp))
 	e.counter(mWebhookTries, float64(w.Delivered), "delivered")
 	e.counter(mWebhookTries, float64(w.Failed), "failed")
+}
+
+func (e emitter) watches(w status.Watches) {
+	e.gauge(mWatches, float64(w.Live))
+	e.counter(mRefunds, float64(w.Refunded), "refunded")
+	e.counter(mRefunds, float64(w.RefundsFailed), "failed")
+	e.counter(mRefunds, float64(w.RefundsWithheld), "withheld")
+	e.gauge(mRefundsOwed, float64(w.Owed))
+	e.gauge(mRefundsOldest, secondsSince(w.OldestOwed))
+	e.gauge(mRefundsWithheld, float64(w.Withheld))
 }
 
 func (e emitter) gauge(d *prometheus.Desc, v float64, labels ...string) {

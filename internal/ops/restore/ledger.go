@@ -18,6 +18,7 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/engine/watch"
 )
 
 // restoreLedger joins the backup's ledger, if there is one, into the target's. It then queues sold lines to be cleared
@@ -90,6 +91,10 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 	for _, id := range joined.SoldTwice { // even after an error, because a second run would not report these sales again
 		r.soldTwice++
 		r.log.Error("units of a restored sale were also sold by another checkout; review both orders and refund one", "checkout", id.String())
+	}
+	if errors.Is(err, watch.ErrNoTable) {
+		return fmt.Errorf("the backup has payments of the payment endpoint that are not finished, but %w; "+
+			"run cartd migrate as the owner of the ledger's tables, then run the restore again", err)
 	}
 	if err == nil && report {
 		fmt.Fprintf(out, "%9d checkouts restored into the ledger\n", joined.Checkouts)

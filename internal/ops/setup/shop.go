@@ -13,6 +13,7 @@ type Shop struct {
 	URL     *url.URL // the origin at which shoppers reach cartd; HTTP only for a trial
 	Proxies []string // addresses from which a region's proxy connects; empty for a standalone node
 	Quote   bool     // the back end has a quote endpoint
+	Payment bool     // the back end has a payment endpoint
 	Login   bool     // the back end signs its customers' tokens
 }
 
@@ -20,6 +21,7 @@ const (
 	// The paths of the back end's endpoints are those of examples/static.
 	webhookPath = "/cartd/webhook"
 	quotePath   = "/cartd/quote"
+	paymentPath = "/cartd/payment"
 
 	jwtAudience     = "cartd"
 	loopbackProxies = "127.0.0.1,::1"
@@ -51,7 +53,11 @@ CARTD_WEBHOOK_URL=%s
 # The back end adds discounts, shipping and tax here. Checkouts do not open while this endpoint fails.
 %sCARTD_QUOTE_URL=%s
 
-%s`, quote(s.Origin), quote(proxies), quote(s.Origin+webhookPath), commentUnless(s.Quote), quote(s.Origin+quotePath), p.loginSettings())
+# The back end creates, looks up, cancels and refunds payments here.
+%sCARTD_PAYMENT_URL=%s
+
+%s`, quote(s.Origin), quote(proxies), quote(s.Origin+webhookPath), commentUnless(s.Quote), quote(s.Origin+quotePath),
+		commentUnless(s.Payment), quote(s.Origin+paymentPath), p.loginSettings())
 }
 
 func (p Plan) loginSettings() string {
@@ -87,6 +93,9 @@ func (p Plan) backEndSteps() string {
 	fmt.Fprintf(&b, "  POST %s, for paid orders\n", p.Shop.Origin+webhookPath)
 	if p.Shop.Quote {
 		fmt.Fprintf(&b, "  POST %s, for discounts, shipping and tax\n", p.Shop.Origin+quotePath)
+	}
+	if p.Shop.Payment {
+		fmt.Fprintf(&b, "  POST %s, for payments (docs/payments.md)\n", p.Shop.Origin+paymentPath)
 	}
 	return b.String()
 }

@@ -38,6 +38,7 @@ type Checkout struct {
 	Retained  int64    `json:"retained"`  // sales that this node retains for --database-lag
 	Webhooks  Webhooks `json:"webhooks"`
 	Payments  Payments `json:"payments"`
+	Watches   Watches  `json:"watches,omitzero"`
 }
 
 // Payments is the status of payment attempts.
@@ -113,6 +114,7 @@ func (all *findings) checkout(doc *Document) {
 	if n := c.Payments.Overdue; n > 0 {
 		all.add(OK, "payments", "attempts still pending after their checkout expired: %d", n)
 	}
+	all.watches(doc, c.Watches)
 	if w := c.Webhooks; w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
 		all.add(OK, "webhooks", "undelivered: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
 	}

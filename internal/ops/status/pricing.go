@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"time"
 
 	"cartd/cart"
@@ -33,7 +34,7 @@ type Pricing struct {
 
 // Endpoint is the status of the requests to one of the shop's endpoints.
 type Endpoint struct {
-	Name     string           `json:"name"` // catalog or quote
+	Name     string           `json:"name"` // catalog, quote or payment
 	Requests int64            `json:"requests"`
 	Seconds  float64          `json:"seconds"` // total duration of the requests
 	Errors   map[string]int64 `json:"errors"`  // failed requests, by cause
@@ -44,6 +45,14 @@ type Endpoint struct {
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the latest request succeeded
 
 	Latencies cart.Latencies `json:"-"`
+}
+
+// consequence says what a failure of the endpoint means for shoppers.
+func (e Endpoint) consequence() string {
+	if e.Name == PaymentEndpoint {
+		return "shoppers may be unable to pay"
+	}
+	return "checkouts may not open"
 }
 
 // CatalogCache is the status of the cache of the catalog endpoint.
@@ -66,14 +75,15 @@ func (all *findings) pricing(doc *Document) {
 	for _, note := range p.LimitNotes { // OK, because it may be intended
 		all.add(OK, "limits", "%s", note)
 	}
-	if len(p.Endpoints) > 0 && !p.Sample && len(doc.Outdated) > 0 {
+	asksForPrices := slices.ContainsFunc(p.Endpoints, func(e Endpoint) bool { return e.Name != PaymentEndpoint })
+	if asksForPrices && !p.Sample && len(doc.Outdated) > 0 {
 		all.add(OK, "shop", "nodes of an older release may open checkouts without asking the shop; finish the upgrade")
 	}
 	for _, e := range p.Endpoints {
 		switch {
 		case e.LastError == "" || doc.since(e.LastErrorAt) > recentFailure:
 		case !p.Sample && !e.FailingSince.IsZero() && e.LastErrorAt.Sub(e.FailingSince) >= transientLimit:
-			all.add(AtRisk, "shop", "%s endpoint failing for %s, so checkouts may not open: %s", e.Name, doc.age(e.FailingSince), e.LastError)
+			all.add(AtRisk, "shop", "%s endpoint failing for %s, so %s: %s", e.Name, doc.age(e.FailingSince), e.consequence(), e.LastError)
 		default:
 			all.add(OK, "shop", "%s request failed %s ago: %s", e.Name, doc.age(e.LastErrorAt), e.LastError)
 		}

@@ -297,7 +297,7 @@ func writePricing(w io.Writer, up []Reading) {
 		seconds          float64
 		hits, lookups    int64
 	}
-	var catalog, quote totals
+	var catalog, quote, payment totals
 	var payments Payments
 	for _, r := range up {
 		if c := r.Status.Checkout; c != nil {
@@ -318,8 +318,11 @@ func writePricing(w io.Writer, up []Reading) {
 		}
 		for _, e := range p.Endpoints {
 			t := &quote
-			if e.Name == "catalog" {
+			switch e.Name {
+			case "catalog":
 				t = &catalog
+			case PaymentEndpoint:
+				t = &payment
 			}
 			t.configured = t.configured || !p.Sample || e.Requests > 0
 			t.requests, t.seconds = t.requests+e.Requests, t.seconds+e.Seconds
@@ -343,6 +346,7 @@ func writePricing(w io.Writer, up []Reading) {
 	}
 	write("catalog", catalog)
 	write("quote", quote)
+	write(PaymentEndpoint, payment)
 	if payments != (Payments{}) {
 		fmt.Fprintf(w, "payment attempts: %d started, %d completed, %d failed; %d pending\n",
 			payments.Started, payments.Completed, payments.Failed, payments.Pending)

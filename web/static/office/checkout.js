@@ -58,14 +58,16 @@ function Payments(/** @type {{ checkout: Checkout }} */ { checkout }) {
   if (!payment) return html`<p class="hint">No payment attempt was started.</p>`;
 
   const newestFirst = [payment, ...others].sort((a, b) => b.attempt - a.attempt);
-  const rows = newestFirst.map(({ attempt, reference, started_at, state }) => ({
-    Attempt: attempt,
+  const rows = newestFirst.map(({ attempt, reference, started_at, state, managed }) => ({
+    Attempt: managed ? `${attempt} (managed)` : attempt,
     Reference: html`<code>${text(reference)}</code>`,
     Started: time(started_at),
     State: status(state),
   }));
   const isPaying = checkout.state === 'open' && payment.state === 'pending';
+  const hasManaged = newestFirst.some(({ managed }) => managed);
   return html`
     <${Table} rows=${rows} />
+    ${hasManaged && html`<p class="hint">cartd completes, cancels or refunds a managed payment by itself.</p>`}
     ${isPaying && html`<p class="hint">The shopper may still be paying. You can end this payment after ${time(checkout.expires_at)}.</p>`}`;
 }

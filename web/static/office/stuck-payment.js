@@ -1,5 +1,5 @@
 // @ts-check
-// Ends the pending payment attempt of an expired checkout. cartd cannot ask the provider, so the agent has to.
+// Ends the pending payment attempt of an expired checkout. cartd has no result from the provider, so the agent has to look.
 import { useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { request } from './api.js';
@@ -38,8 +38,14 @@ function Confirmation(/** @type {Props} */ { checkout, payment }) {
     Amount: amount(checkout.total),
     Started: time(payment.started_at),
   };
+  const effect = payment.managed
+    ? 'cartd manages this payment, and keeps trying to cancel it there even after you end it here.'
+    : 'Ending it here neither cancels nor refunds it there.';
+  const remedy = payment.managed
+    ? 'cartd completes the checkout once the shop’s payment endpoint reports the payment. Ask the shop’s developers to check that endpoint.'
+    : 'Only the shop’s back end, with a storefront key, can complete the checkout. Ask its developers to do so within 7 days of the expiry.';
   return html`
-    <p>First look up the payment at your payment provider. Ending it here neither cancels nor refunds it there.</p>
+    <p>First look up the payment at your payment provider. ${effect}</p>
     <${Facts} facts=${facts} />
     <fieldset>
       <legend>What does the provider show?</legend>
@@ -49,7 +55,7 @@ function Confirmation(/** @type {Props} */ { checkout, payment }) {
     ${outcome === 'succeeded' && html`
       <div class="callout warning" role="alert">
         <p><strong>Do not end it.</strong> The shopper has paid, and could be charged twice.</p>
-        <p>Only the shop’s back end, with a storefront key, can complete the checkout. Ask its developers to do so within 7 days of the expiry.</p>
+        <p>${remedy}</p>
       </div>`}
     ${outcome === 'unknown' && html`
       <div class="callout warning" role="alert">
