@@ -3,19 +3,11 @@
 package bench
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"math"
-	"net"
 	"net/http"
-	"net/url"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -40,75 +32,28 @@ type roundTrips struct{ opening, reading, paying, referencing, completing int64 
 // ledgerRoundTrips counts, on the wire, the round trips to the ledger for a sale that opens with the given body. It
 // returns the minimum over several sales, because background work is counted too.
 func ledgerRoundTrips(t testing.TB, opening string) roundTrips {
-	var trips atomic.Int64
-	p := harness.Start(t, t.TempDir(), "--ledger-url", countRoundTrips(t, pgtest.New(t), &trips))
+	counter := pgtest.NewCounter(t, pgtest.New(t))
+	trips := func() int64 {
+		n, _ := counter.Take()
+		return int64(n)
+	}
+	p := harness.Start(t, t.TempDir(), "--ledger-url", counter.URL)
 	least := roundTrips{math.MaxInt64, math.MaxInt64, math.MaxInt64, math.MaxInt64, math.MaxInt64}
 	for range 20 {
 		u := harness.PurchaseOf(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", pricedCart))
-		trips.Store(0)
+		counter.Take()
 		id := harness.Expect(t, http.StatusCreated, p, "POST", u.Path()+"/checkout", opening, u.Opening...).Cart.ID
-		least.opening = min(least.opening, trips.Swap(0))
+		least.opening = min(least.opening, trips())
 		harness.Expect(t, http.StatusOK, p, "GET", "/v1/checkouts/"+id, "")
-		least.reading = min(least.reading, trips.Swap(0))
+		least.reading = min(least.reading, trips())
 		harness.Expect(t, http.StatusCreated, p, "POST", "/v1/checkouts/"+id+"/payments", "")
-		least.paying = min(least.paying, trips.Swap(0))
+		least.paying = min(least.paying, trips())
 		harness.Expect(t, http.StatusOK, p, "PATCH", "/v1/checkouts/"+id+"/payments/1", `{"reference":"pay-1"}`)
-		least.referencing = min(least.referencing, trips.Swap(0))
+		least.referencing = min(least.referencing, trips())
 		harness.Expect(t, http.StatusOK, p, "POST", harness.CompletionPath(id), "{}")
-		least.completing = min(least.completing, trips.Load())
+		least.completing = min(least.completing, trips())
 	}
 	return least
-}
-
-// countRoundTrips starts a proxy for database and returns its URL. The proxy increments trips whenever a client sends
-// after having received.
-func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string {
-	config, errConfig := pgconn.ParseConfig(database)
-	relayed, errURL := url.Parse(database)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err := errors.Join(errConfig, errURL, err); err != nil {
-		t.Fatal(err)
-	}
-	var relays sync.WaitGroup
-	t.Cleanup(func() {
-		_ = listener.Close()
-		relays.Wait()
-	})
-	relay := func(to, from net.Conn, onData onWrite) {
-		relays.Go(func() {
-			_, _ = io.Copy(to, io.TeeReader(from, onData)) // until either side closes
-			_ = to.Close()
-		})
-	}
-	relays.Go(func() {
-		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			network, address := pgconn.NetworkAddress(config.Host, config.Port)
-			server, err := net.Dial(network, address)
-			if err != nil {
-				t.Error(errors.Join(err, client.Close()))
-				return
-			}
-			var awaitingReply atomic.Bool
-			relay(client, server, func() { awaitingReply.Store(false) })
-			relay(server, client, func() {
-				if !awaitingReply.Swap(true) {
-					trips.Add(1)
-				}
-			})
-		}
-	})
-	query := relayed.Query()
-	query.Del("host")
-	query.Del("port")
-	relayed.Host, relayed.RawQuery = listener.Addr().String(), query.Encode()
-	return relayed.String()
-}
-
-type onWrite func()
-
-func (f onWrite) Write(b []byte) (int, error) {
-	f()
-	return len(b), nil
 }
 
 // TestCallsPerOpening opens a checkout of 100 lines, none of which is cached.

@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"sync"
 	"testing"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Freezer is a proxy on a loopback port that can stop at a chosen message of the PostgreSQL protocol. While it is frozen,
@@ -18,8 +15,7 @@ type Freezer struct {
 	// URL reaches the database through the proxy.
 	URL string
 
-	network, address string
-	running          sync.WaitGroup
+	running sync.WaitGroup
 
 	mu      sync.Mutex
 	trigger func(Message) bool
@@ -38,29 +34,11 @@ type Message struct {
 // NewFreezer starts a proxy in front of the server or pooler at a URL.
 func NewFreezer(tb testing.TB, target string) *Freezer {
 	tb.Helper()
-	config, err := pgconn.ParseConfig(target)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	u, err := url.Parse(target)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	query := u.Query()
-	query.Del("host")
-	query.Del("port")
-	query.Set("sslmode", "disable")
-	u.Host, u.RawQuery = listener.Addr().String(), query.Encode()
-
-	f := &Freezer{URL: u.String()}
-	f.network, f.address = pgconn.NetworkAddress(config.Host, config.Port)
-	f.running.Go(func() { f.accept(listener) })
+	p := listenBefore(tb, target)
+	f := &Freezer{URL: p.url}
+	f.running.Go(func() { p.accept(f.serve) })
 	tb.Cleanup(func() {
-		_ = listener.Close()
+		_ = p.listener.Close()
 		f.close()
 	})
 	return f
@@ -94,21 +72,6 @@ func (f *Freezer) close() {
 	f.mu.Unlock()
 	f.Thaw()
 	f.running.Wait()
-}
-
-func (f *Freezer) accept(listener net.Listener) {
-	for {
-		client, err := listener.Accept()
-		if err != nil {
-			return
-		}
-		server, err := net.Dial(f.network, f.address)
-		if err != nil {
-			_ = client.Close()
-			continue
-		}
-		f.serve(client, server)
-	}
 }
 
 func (f *Freezer) serve(client, server net.Conn) {
