@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"cartd/internal/engine/additions"
+	"cartd/internal/engine/pgbatch"
 )
 
 const (
@@ -37,6 +38,7 @@ type Sidecar struct {
 	source *source
 	hosts  int // number of hosts in the URL
 	pool   *pool
+	lender *lender
 
 	reaper  *reaper
 	stop    *context.CancelFunc // a pointer, because the released type is comparable
@@ -67,6 +69,9 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	config.MinConns, config.MinIdleConns = min(config.MinConns, config.MaxConns), 0
 	// A ping costs a round trip, and the server may be far away.
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	if opts.FewRoundTrips {
+		configureForSpare(config, url)
+	}
 	p, err := newSizedPool(src, config.Copy(), opts, forWriting, opts.checkConnection)
 	if err != nil {
 		return nil, err
@@ -76,8 +81,9 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 		p.settings.values = append(p.settings.values, "force_generic_plan")
 	}
 	running, stop := context.WithCancel(context.Background())
-	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, reaper: newReaper(p, opts), stop: &stop}
+	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, lender: newLender(p, opts), reaper: newReaper(p, opts), stop: &stop}
 	s.running.Go(func() { s.reaper.run(running) })
+	s.running.Go(func() { s.lender.openSpares(running) })
 	return s, nil
 }
 
@@ -181,11 +187,11 @@ func beginFor(c *pgx.Conn, level pgx.TxIsoLevel) string {
 func (s *Sidecar) timeout() time.Duration { return s.opts.StatementTimeout + transactionSlack }
 
 func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
-	conn, err := withConnection(s.pool, func() (*pgxpool.Conn, error) { return s.pool.Acquire(ctx) })
+	conn, err := withConnection(s.pool, func() (*pgxpool.Conn, error) { return s.lender.acquire(ctx) })
 	if err != nil {
 		return err
 	}
-	defer conn.Release()
+	defer s.lender.release(conn)
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
 	var b pgx.Batch
@@ -200,11 +206,28 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	if begin != "" {
 		b.Queue("COMMIT")
 	}
-	err = conn.SendBatch(ctx, &b).Close()
+	err = s.send(ctx, conn.Conn(), &b)
 	if conn.Conn().PgConn().TxStatus() == 'E' && !becameReadOnly(err) {
 		_, _ = conn.Exec(ctx, "ROLLBACK") // if it fails, the pool drops the connection
 	}
 	return cmp.Or(explain(err), takeCanceledWait(conn.Conn().PgConn()))
+}
+
+// batchSender is the CustomData key of a connection's pgbatch.Sender.
+const batchSender = "cartd: batch sender"
+
+// send runs a batch and its callbacks. It leaves a query mode that the URL has chosen to the driver.
+func (s *Sidecar) send(ctx context.Context, c *pgx.Conn, b *pgx.Batch) error {
+	if !s.opts.FewRoundTrips || s.pool.configuredMode != pgx.QueryExecModeCacheStatement {
+		return c.SendBatch(ctx, b).Close()
+	}
+	data := c.PgConn().CustomData()
+	sender, ok := data[batchSender].(*pgbatch.Sender)
+	if !ok {
+		sender = pgbatch.NewSender(c)
+		data[batchSender] = sender
+	}
+	return sender.Send(ctx, b)
 }
 
 // checkPooled scans the result of setForTransaction. It rejects a standby, and resets the pool if the pooler has

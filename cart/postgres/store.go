@@ -53,6 +53,9 @@ type Options struct {
 	// GenericPlans makes a [Sidecar] plan each statement once per connection. PostgreSQL would otherwise plan it for each of its
 	// first five runs, and for every run with a short list.
 	GenericPlans bool
+	// FewRoundTrips makes a [Sidecar] keep a spare connection, and prepare statements in the round trip that runs them. The Go
+	// type of each argument then determines its SQL type, as int64 does BIGINT, and results must have a binary format.
+	FewRoundTrips bool
 	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
 	Tracer pgx.QueryTracer
 

@@ -1,6 +1,6 @@
 // Package postgres stores the checkout ledger in a PostgreSQL database, which may also hold a region's carts. It
 // connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
-// trip.
+// trip, even on a connection that has not run its statements before.
 //
 // This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 //

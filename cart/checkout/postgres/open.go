@@ -56,7 +56,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{
 		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
-		StatementTimeout: max(opts.Timeout, minStatementTimeout), GenericPlans: true,
+		StatementTimeout: max(opts.Timeout, minStatementTimeout), GenericPlans: true, FewRoundTrips: true,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
