@@ -27,8 +27,8 @@ func elementsAsset(path string) string {
 	return ""
 }
 
-// withSamplePayment serves the checkout-url of elementsPage. It only hands the checkout's id back to that page, which stands
-// in for the shop's back end.
+// withSamplePayment serves the checkout-url that elementsPage has without a test bank. It only hands the checkout's id back
+// to that page, which stands in for the shop's back end.
 func withSamplePayment(next http.Handler) http.Handler {
 	const maxForm = 64 << 10
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -20,6 +20,8 @@ type Options struct {
 	Prices bool
 	// SampleShop indicates that the nodes use the sample shop. The page then sends that shop's SKUs, without prices.
 	SampleShop bool
+	// TestBank indicates that the sample shop takes payments. The page of the custom elements then pays at its test bank.
+	TestBank bool
 	// BackOffice adds the page for support staff at /back-office. With Prices, that page asks for no API key, and the
 	// shop links to it.
 	BackOffice bool

@@ -48,6 +48,7 @@ func TestPageMetaTags(t *testing.T) {
 		{Options{}, []string{`name="cartd" content="serve"`}},
 		{Options{Prices: true}, []string{`name="cartd" content="serve"`, `name="cartd-prices" content="true"`}},
 		{Options{Prices: true, SampleShop: true}, []string{`name="cartd-sample-shop"`}},
+		{Options{Prices: true, SampleShop: true, TestBank: true}, []string{`name="cartd-test-bank"`}},
 		{Options{Demo: true, Prices: true}, []string{`name="cartd" content="demo"`, `name="cartd-prices" content="true"`}},
 	} {
 		res := get(t, Handler(c.options, fallback), "GET", "/")
@@ -129,7 +130,7 @@ func TestPageRevalidation(t *testing.T) {
 }
 
 func TestElementsScript(t *testing.T) {
-	const maxSize = 32 << 10
+	const maxSize = 38 << 10
 	h := Handler(Options{}, fallback)
 	res := get(t, h, "GET", "/cartd.js", "Accept-Encoding: gzip")
 	expect(t, res, http.StatusOK, map[string]string{"Content-Type": "text/javascript; charset=utf-8", "Content-Encoding": "gzip"})

@@ -106,7 +106,9 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 
 // withPages serves the web pages and /cartd.js, and passes all other requests to next.
 func (c *Config) withPages(next http.Handler) http.Handler {
-	pages := web.Handler(web.Options{Prices: c.Dev, SampleShop: c.Shop.Sample != nil, BackOffice: c.Dev || c.Public.BackOfficePage}, next)
+	pages := web.Handler(web.Options{
+		Prices: c.Dev, SampleShop: c.Shop.Sample != nil, TestBank: c.Shop.hasTestBank(), BackOffice: c.Dev || c.Public.BackOfficePage,
+	}, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.Public.NoShopPage && r.URL.Path == "/" {
 			next.ServeHTTP(w, r)

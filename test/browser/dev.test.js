@@ -264,8 +264,14 @@ inBrowser('the custom elements take an order, beside their snippet', { permissio
   await page.getByRole('radio').first().check();
   await page.locator('[part=sums][aria-busy=false]').waitFor();
   await press(page, 'Continue to payment');
-  await press(page, 'Complete the checkout');
-  await page.getByText('The order is placed.').waitFor();
+  await press(page, 'Decline');
+  await page.getByRole('alert').getByText('declined').waitFor();
+  await press(page, 'Check out');
+  await page.locator('[part=sums][aria-busy=false]').waitFor();
+  await press(page, 'Continue to payment');
+  await page.getByRole('button', { name: 'Pay', exact: true }).click();
+  await expectText(page.locator('[part=thanks]'), /^Thank you for your order Order number: \d+ 1 × /);
+  await press(page, 'Continue shopping');
   await page.getByRole('button', { name: 'Items in your cart: 0' }).waitFor();
 
   await page.getByRole('link', { name: 'cartd' }).click();

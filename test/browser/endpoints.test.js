@@ -59,3 +59,20 @@ inBrowser('a shipping option with a suffix is selected if the shop charges for i
   await page.request.patch(path, { data: { shipping_option: 'standard:4711' }, failOnStatusCode: true });
   await eventually(async () => assert.equal(await select.inputValue(), 'standard'));
 });
+
+inBrowser('without a test bank, the custom elements post their checkout to the page', {}, async (page) => {
+  const press = (/** @type {string} */ name) => page.getByRole('button', { name }).click();
+  await page.goto('/elements');
+  await page.getByRole('textbox', { name: 'A product from your catalog' }).fill('SAMPLE-HONEY');
+  await press('Add to cart');
+  await press('Check out');
+  await page.locator('[name=country]').selectOption('DE');
+  const details = { email: 'ada@shop.example', name: 'Ada', line1: 'Ring 1', postal_code: '10117', city: 'Berlin' };
+  for (const [name, value] of Object.entries(details)) await page.locator(`[name=${name}]`).fill(value);
+  await page.getByRole('radio').first().check();
+  await page.locator('[part=sums][aria-busy=false]').waitFor();
+  await press('Continue to payment');
+  await press('Complete the checkout');
+  await page.getByText('The order is placed.').waitFor();
+  await page.getByRole('button', { name: 'Items in your cart: 0' }).waitFor();
+});

@@ -13,6 +13,9 @@ const languages = { en: 'English', de: 'Deutsch', es: 'Español', fr: 'Français
 const query = new URLSearchParams(location.search);
 const language = Object.keys(languages).find((code) => code === query.get('language')) ?? 'en';
 const checkout = query.get('checkout');
+/** The test bank sends the shopper back to this URL. It must not change, or a second click would start another payment. */
+const returnURL = `${location.origin}/elements?language=${language}`;
+const hasTestBank = document.querySelector('meta[name=cartd-test-bank]') !== null;
 const offered = products.filter(({ options }) => !Object.keys(options).length).slice(0, 3);
 
 const snippet = `<script type="module" src="${location.origin}/cartd.js"
@@ -20,7 +23,7 @@ const snippet = `<script type="module" src="${location.origin}/cartd.js"
 
 <cartd-add sku="${sampleShop ? offered[0].sku : 'YOUR-SKU'}"></cartd-add>
 <cartd-count></cartd-count>
-<cartd-cart checkout-url="/pay" fields="auto" billing-address saved-for-later></cartd-cart>`;
+<cartd-cart pay fields="auto" billing-address saved-for-later></cartd-cart>`;
 
 function Elements() {
   return html`
@@ -37,8 +40,8 @@ function Elements() {
         <button>Switch</button>
       </form>
       <${Snippet} />
-      <cartd-cart checkout-url="/elements/pay" fields="auto" billing-address="" saved-for-later="">
-        <input type="hidden" name="language" value=${language} />
+      <cartd-cart ...${hasTestBank ? { pay: '' } : { 'checkout-url': '/elements/pay' }} fields="auto" billing-address="" saved-for-later="">
+        <input slot="fields" type="hidden" name=${hasTestBank ? 'return_url' : 'language'} value=${hasTestBank ? returnURL : language} />
       </cartd-cart>
     </div>`;
 }
@@ -74,10 +77,10 @@ function Snippet() {
   return html`
     <div class="row"><h2>Put it in your page</h2><span role="status">${status}</span><button onClick=${copy}>Copy</button></div>
     <pre><code>${snippet}</code></pre>
-    <p>Allow your page's origin with <code>--cors-origin</code>, and take the payment at <code>/pay</code>.</p>`;
+    <p>Allow your page's origin with <code>--cors-origin</code>, and give the node your payment endpoint with <code>--payment-url</code>.</p>`;
 }
 
-/** Stands in for the shop's back end. Only with --dev may a page complete a checkout. */
+/** Stands in for the shop's back end if there is no test bank. Only with --dev may a page complete a checkout. */
 function Payment(/** @type {{ id: string }} */ { id }) {
   const [result, setResult] = useState('');
   const complete = async () => {

@@ -1,4 +1,4 @@
-// The shopper's side of a checkout. Only the shop's back end can complete one.
+// The shopper's side of a checkout. Only the shop can complete one, from its back end or its payment endpoint.
 import type { HeaderMap, Identity } from './identity.js';
 import { sameIds, selectionIgnored } from './lines.js';
 import { sendOpening, type Opening } from './opening.js';
@@ -7,7 +7,7 @@ import type { Purchases } from './purchases.js';
 import { bodyOf, closed, contextOf, errorOf, isOverload, noResponse } from './request.js';
 import type { QuoteOptions, Selection } from './selection.js';
 import type { Tab } from './tab.js';
-import type { CartKey, Checkout, CurrentCart, Money, Problem, Quote } from './types.js';
+import type { CartKey, Checkout, CurrentCart, Money, PayOptions, PayResult, Problem, Quote } from './types.js';
 
 export interface CheckoutOptions extends QuoteOptions {
   /** The total that the shopper saw. It defaults to the total of this cart's last quote, if there was one. */
@@ -30,6 +30,13 @@ export interface Checkouts {
   checkout(): Promise<Checkout>;
   readCheckout(id: string): Promise<Checkout>;
   cancelCheckout(id: string): Promise<Checkout>;
+  /**
+   * Starts or continues a payment through the shop's payment endpoint. If the status is `action-required`, send the
+   * shopper to `url`. It is safe to repeat with the same `fields`, and can take 30 s.
+   */
+  payCheckout(id: string, options?: PayOptions): Promise<PayResult>;
+  /** Looks up the payment, as when the shopper returns, and completes the checkout if it is paid. It can take 30 s. */
+  settleCheckout(id: string): Promise<PayResult>;
 }
 
 /**
@@ -60,12 +67,15 @@ export function sameCodeAmounts(shown: Adjusted, actual: Adjusted): boolean {
 }
 
 export function checkouts({ client, signal, saved }: Tab, quotes: Selection, request: Identity['request'], purchases?: Purchases): Checkouts {
-  const call = async (method: string, path: string, key?: CartKey, headers?: HeaderMap, payload?: object): Promise<Checkout> => {
+  const call = async <T = Checkout>(method: string, path: string, key?: CartKey, headers?: HeaderMap, payload?: object): Promise<T> => {
     if (signal.aborted) throw errorOf(closed);
     const response = await request(method, path, { ...headers, ...(key?.token && { 'Cart-Token': key.token }) }, payload).catch(() => {});
     const body = response && await bodyOf(response);
-    if (response?.ok && body.id) {
-      await purchases?.record(body);
+    const checkout = body?.checkout ?? body;
+    if (response?.ok && checkout.id) {
+      await purchases?.record(checkout);
+      // The sale has changed the cart, which a page without `follow` has not seen yet.
+      if (body.status === 'completed') void client.refresh();
       return body;
     }
     if (!response || !body.type) throw errorOf(noResponse, response);
@@ -75,7 +85,8 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
     throw errorOf(body, response);
   };
 
-  const keyFor = async (id: string) => (await purchases?.keyFor(id)) ?? client.key;
+  const callCheckout = async <T = Checkout>(method: string, id: string, action = '', payload?: object) =>
+    call<T>(method, `/checkouts/${encodeURIComponent(id)}${action}`, (await purchases?.keyFor(id)) ?? client.key, {}, payload);
 
   /** Waits for the pending commands, and rejects unless the cart is then what the page showed before. */
   const savedAsShown = async () => {
@@ -125,7 +136,9 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
       if (quote?.total?.amount === 0 && !sameCodeAmounts(quote, checkout)) throw errorOf({ ...notAsShown, quote: await quotes.request(options) });
       return checkout;
     },
-    readCheckout: async (id) => call('GET', `/checkouts/${encodeURIComponent(id)}`, await keyFor(id)),
-    cancelCheckout: async (id) => call('POST', `/checkouts/${encodeURIComponent(id)}/cancel`, await keyFor(id)),
+    readCheckout: (id) => callCheckout('GET', id),
+    cancelCheckout: (id) => callCheckout('POST', id, '/cancel'),
+    payCheckout: (id, options) => callCheckout('POST', id, '/pay', { fields: options?.fields }),
+    settleCheckout: (id) => callCheckout('POST', id, '/settle'),
   };
 }

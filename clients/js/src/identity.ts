@@ -16,8 +16,8 @@ export interface Identity extends Extension {
   logIn(): Promise<MergeReport | undefined>;
 }
 
-/** The timeout for login and checkout requests, in ms. */
-const requestTimeout = 30_000;
+/** The timeout for login and checkout requests, in ms. A payment can take 30 s, without the time on the network. */
+const requestTimeout = 40_000;
 
 export const requestInit = (method: string, headers?: HeaderMap, body?: object): RequestInit => ({
   method,

@@ -4,5 +4,5 @@ export type { components, paths } from './openapi.gen.js';
 export type { Store } from './store.js';
 export type {
   Address, Cart, CartKey, CartPatch, Checkout, Command, CurrentCart, CurrentLine, Fetch, Line, LineItem, LineItemAdd, MergeReport, Money,
-  PostalAddress, Preview, Problem, Quote, QuoteMessage, Refusal, ServerSnapshot, Snapshot,
+  PayOptions, PayResult, PostalAddress, Preview, Problem, Quote, QuoteMessage, Refusal, ServerSnapshot, Snapshot,
 } from './types.js';

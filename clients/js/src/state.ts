@@ -35,7 +35,7 @@ export interface CartState {
 }
 
 const commands = ['add', 'set', 'decrement', 'remove', 'clear', 'applyCode', 'removeCode', 'update', 'updateLine'] as const;
-const calls = ['discard', 'refresh', 'logIn', 'checkout', 'readCheckout', 'cancelCheckout'] as const;
+const calls = ['discard', 'refresh', 'logIn', 'checkout', 'readCheckout', 'cancelCheckout', 'payCheckout', 'settleCheckout'] as const;
 
 export interface CartActions extends Pick<ShopClient, (typeof commands | typeof calls)[number]> {
   /** Requests a quote now. It resolves with undefined if that fails or the cart has changed meanwhile. */

@@ -10,10 +10,16 @@ export type MergeReport = Schemas['MergeReport'];
 export type LineItem = Schemas['LineItem'];
 export type LineItemAdd = Schemas['LineItemAdd'];
 export type Money = Schemas['Money'];
+export type PayResult = Schemas['PaymentResult'];
 export type PostalAddress = Schemas['Address'];
 export type Quote = Schemas['Quote'];
 export type QuoteMessage = Schemas['Message'];
 export type Ticket = Schemas['Ticket'];
+
+export interface PayOptions {
+  /** The shop's own form fields, for its payment endpoint: up to 20 values of 4,096 bytes. */
+  fields?: Record<string, string>;
+}
 
 /** Identifies a line. A line item from the cart can be passed as is. */
 export type Line = Pick<LineItemAdd, 'sku' | 'options'>;

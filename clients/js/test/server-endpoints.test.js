@@ -46,6 +46,17 @@ test("the secret may be cartd's file during a rotation, or come from the environ
   for (const by of [key, otherKey]) assert.equal((await endpoint(signed(lookup, { by }))).status, 200);
 });
 
+test('the payment endpoint passes its four actions on, and responds to any other with an empty object', async () => {
+  const actions = ['create', 'status', 'cancel', 'refund'];
+  const handlers = Object.fromEntries([...actions, 'check'].map((name) => [name, async ({ action }) => ({ state: 'failed', message: `${name} ${action}` })]));
+  const endpoint = sdk.paymentEndpoint(handlers, { secret });
+  const respond = async (action) => (await endpoint(signed({ type: 'payment', action }))).json();
+  for (const action of actions) assert.deepEqual(await respond(action), { state: 'failed', message: `${action} ${action}` });
+  for (const action of ['check', 'capture', 'constructor']) assert.deepEqual(await respond(action), {});
+  assert.equal((await endpoint(signed({ type: 'payment', action: 'refund' }, { by: otherKey }))).status, 401);
+  assert.equal((await endpoint(signed(lookup))).status, 400);
+});
+
 test('a webhook is acknowledged unless its handler throws', async () => {
   const seen = [];
   const endpoint = sdk.webhookEndpoint({

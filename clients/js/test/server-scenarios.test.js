@@ -37,6 +37,8 @@ class Run {
   #holdKey = randomUUID();
   /** The time that `wait` steps have skipped, in ms. */
   #waited = 0;
+  /** The attempts that `manage` steps have marked, each as its checkout's id and its number. */
+  #managed = new Set();
 
   /**
    * @param {Entry} scenario
@@ -111,6 +113,9 @@ class Run {
       case 'post':
         await this.#send('POST', `/checkouts/${id}${step.path}`, step.body);
         break;
+      case 'manage':
+        this.#managed.add(`${id} ${(await this.#read(id)).payment.attempt}`);
+        break;
       case 'wait':
         this.#waited += 60_000;
         break;
@@ -183,6 +188,10 @@ class Run {
     const response = await fetch(url, init);
     const dateBack = (key, value) => (key === 'started_at' && value ? new Date(Date.parse(value) - this.#waited) : value);
     const body = JSON.parse(await response.text(), dateBack);
+    const [, id] = /checkouts\/([\w-]+)/.exec(url);
+    for (const attempt of [body, body.payment, ...(body.other_payments ?? [])]) {
+      if (!body.type && this.#managed.has(`${id} ${attempt?.attempt}`)) attempt.managed = true;
+    }
     if (this.#latestAttemptOnly) delete body.refund;
     if (this.#latestAttemptOnly && body.other_payments) {
       const last = body.other_payments.at(-1);

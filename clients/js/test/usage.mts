@@ -1,6 +1,6 @@
 // This program must compile against the installed package.
 import { openCart, type Problem } from 'cartd-client';
-import { catalogEndpoint, quoteEndpoint, type CartHandler, type HoldInput, type PaymentProvider } from 'cartd-client/server';
+import { catalogEndpoint, paymentEndpoint, quoteEndpoint, type CartHandler, type HoldInput, type PaymentProvider } from 'cartd-client/server';
 import { openCart as openShopCart } from 'cartd-client/shop';
 import { createCartStore } from 'cartd-client/store';
 import { formatMoney, notSavedForLater, savedForLater } from 'cartd-client/ui';
@@ -44,6 +44,16 @@ quoteEndpoint(({ cart }) => ({
   prices: cart.line_items.filter((line) => !line.back_end_price).map(({ id }) => ({ line_item_id: id, unit_price: 1200 })),
   adjustments: cart.billing_address?.tax_id ? [] : [{ type: 'tax', label: 'VAT', amount: 228, metadata: { rate: '19' } }],
 }));
+
+(await customerCart.payCheckout('id', { fields: { terms: 'on' } })).url satisfies string | undefined;
+(await carts.settleCheckout('id'))?.checkout.order_id satisfies string | null | undefined;
+paymentEndpoint({
+  create: async ({ amount, fields }) => (fields.terms ? { state: 'open', reference: 'cs_1', url: `https://bank.example/${amount}` } : { state: 'failed' }),
+  status: ({ reference }) => ({ state: 'paid', order_id: reference.toUpperCase() }),
+  cancel: async () => ({ state: 'failed' }),
+  // @ts-expect-error: a response needs a state
+  refund: () => ({}),
+});
 
 const store = createCartStore({ url: '/api/cart', initial: await carts.snapshot(), select: notSavedForLater });
 store.subscribe(({ total }) => formatMoney(total));

@@ -99,6 +99,7 @@ export class AddElement extends CartdElement {
     const item = this.#item();
     const preview = this.#preview();
     this.#confirm();
+    model.payment.dismiss();
     if (!this.hasAttribute('quiet')) model.drawer?.show();
     model.addedLine = lineKey(item);
     const name = model.language.shopText(findLine(model.cart, item)?.title || preview.title || item.sku);

@@ -5,11 +5,12 @@ import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 import { goodsView, linesView, savedView } from './lines.js';
 import { noticesView } from './messages.js';
+import { outcomeView } from './outcome.js';
 import { codesView, sumsView } from './summary.js';
 
 /** <cartd-cart> is the whole cart, as a drawer or, with the attribute `inline`, as a block in the page. */
 export class CartElement extends CartdElement {
-  static observedAttributes = ['billing-address', 'checkout-url', 'countries', 'fields', 'inline', 'saved-for-later'];
+  static observedAttributes = ['billing-address', 'checkout-url', 'countries', 'fields', 'inline', 'pay', 'saved-for-later'];
 
   #details?: Details;
   /** Whether the drawer has been opened. It has no contents before. */
@@ -46,6 +47,7 @@ export class CartElement extends CartdElement {
     super.connectedCallback();
     this.model.views.add(this);
     this.model.addEventListener('change', this.#afterChange);
+    this.#readURL();
     this.model.notify();
   }
 
@@ -59,19 +61,22 @@ export class CartElement extends CartdElement {
 
   attributeChangedCallback(): void {
     this.#details = undefined;
+    this.#readURL();
     this.model.notify();
   }
 
   protected template(): TemplateResult {
     if (!this.inline && !this.#opened) return html``;
-    this.model.startQuoting();
+    const showsOutcome = this.#showsOutcome;
+    if (!showsOutcome) this.model.startQuoting();
 
     const { lines, quote, language: { label, money, code, translation } } = this.model;
     const lang = translation ? code : nothing;
     // A cart that was emptied starts over.
-    if (!lines.length) this.#expanded = false;
-    const heading = html`<h2 part="heading" id="heading" tabindex="-1">${this.#expanded ? label('checkout', {}, 'heading') : label('cart')}</h2>`;
-    const contents = lines.length ? this.#contentsView() : this.#emptyView();
+    if (!lines.length || showsOutcome) this.#expanded = false;
+    const title = this.#expanded || showsOutcome ? label('checkout', {}, 'heading') : label('cart');
+    const heading = html`<h2 part="heading" id="heading" tabindex="-1">${title}</h2>`;
+    const contents = showsOutcome ? outcomeView(this.model, this) : lines.length ? this.#contentsView() : this.#emptyView();
     if (this.inline) {
       return html`
         <section part="panel" class="panel inline" lang=${lang} aria-labelledby="heading">
@@ -90,6 +95,14 @@ export class CartElement extends CartdElement {
       </dialog>`;
   }
 
+  get #showsOutcome(): boolean {
+    return !!this.model.payment.step && this.model.payingView === this;
+  }
+
+  #readURL(): void {
+    if (this.model.payingView) this.model.payment.readURL();
+  }
+
   #emptyView(): TemplateResult {
     const { client, login, language: { label } } = this.model;
     return html`
@@ -104,7 +117,7 @@ export class CartElement extends CartdElement {
   #contentsView(): TemplateResult {
     const { model } = this;
     this.#details ??= new Details(model, this);
-    const sells = this.hasAttribute('checkout-url');
+    const sells = this.matches('[checkout-url], [pay]');
     const expanded = this.inline || this.#expanded || this.#details.empty;
     const showsForm = sells && expanded;
     return html`
@@ -153,9 +166,25 @@ export class CartElement extends CartdElement {
     if (!own) return;
     const total = this.model.quote?.total;
     this.#details?.save();
-    await this.model.pay(this.getAttribute('checkout-url')!, total, own, this.getAttribute('target'));
+    const url = this.hasAttribute('pay') ? null : this.getAttribute('checkout-url');
+    await this.model.pay(url, total, own, this.getAttribute('target'));
     await this.update();
+    this.#showProblem();
+  }
+
+  #showProblem(): void {
     this.#find('[role=alert] p')?.scrollIntoView({ block: 'nearest' });
+  }
+
+  /** Brings the outcome of a payment into view, and lets a screen reader announce it. */
+  async #revealOutcome(): Promise<void> {
+    const { model } = this;
+    if (!model.payment.needsAttention || model.awaitsTranslation || model.payingView !== this) return;
+    // An inline cart's problem is below the total, so the quote can push it out of view.
+    model.payment.needsAttention = this.inline && !model.payment.step && model.quoting?.status === 'loading';
+    if (!this.inline) await this.show();
+    this.#find('#outcome')?.focus();
+    this.#showProblem();
   }
 
   /** Keeps the added line in view until its quote has arrived, which makes the footer taller. */
@@ -165,9 +194,11 @@ export class CartElement extends CartdElement {
     if (line && this.model.quoting?.status !== 'loading') this.model.addedLine = undefined;
   }
 
-  /** Drops the last action's problem, which the shopper has seen. */
+  /** Drops the last action's problem and a payment's outcome, which the shopper has seen. */
   #onClose(): void {
+    const { payment } = this.model;
     this.model.problem = undefined;
+    if (this.#showsOutcome && payment.step !== 'payment_waiting') payment.dismiss();
   }
 
   #afterChange = async (): Promise<void> => {
@@ -176,6 +207,7 @@ export class CartElement extends CartdElement {
     this.#showAddedLine();
     // The focus moves to the heading if its control disappears, as with a removed line.
     if (focused && !focused.isConnected && !this.root.activeElement) this.#find('h2')?.focus({ preventScroll: true });
+    await this.#revealOutcome();
   };
 
   #closeFromBackdrop(event: MouseEvent): void {

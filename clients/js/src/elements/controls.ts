@@ -98,3 +98,8 @@ export function post(action: string, target: string | null, entries: Entry[]): v
   document.body.append(form);
   submit.call(form);
 }
+
+/** Navigates like a link. That link is not in the page, so a router cannot intercept it. */
+export function navigate(href: string, target: string | null): void {
+  Object.assign(document.createElement('a'), { href }, target && { target }).click();
+}

@@ -1,6 +1,7 @@
 import { html, type TemplateResult } from 'lit-html';
 
 const paths = {
+  arc: 'M12 4a8 8 0 1 1-8 8',
   bag: 'M5.5 8h13l1 12.5h-15zM9 11V6.5a3 3 0 0 1 6 0V11',
   check: 'm5 12.5 4.5 4.5L19 7.5',
   chevron: 'm7 10 5 5 5-5',

@@ -1,5 +1,6 @@
 // `cartd-client/elements` defines <cartd-add>, <cartd-count> and <cartd-cart>.
 import type { ShopClient } from '../shop.js';
+import type { Checkout } from '../types.js';
 import { AddElement } from './add.js';
 import { CartElement } from './cart.js';
 import { CountElement } from './count.js';
@@ -14,6 +15,9 @@ declare global {
     'cartd-add': AddElement;
     'cartd-cart': CartElement;
     'cartd-count': CountElement;
+  }
+  interface GlobalEventHandlersEventMap {
+    'cartd-order': CustomEvent<{ checkout: Checkout }>;
   }
 }
 

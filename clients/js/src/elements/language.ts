@@ -75,6 +75,22 @@ export const defaultLabels = {
   'checkout.heading': 'Checkout',
   pay: 'Continue to payment',
   paying: 'One moment…',
+
+  payment_unavailable: 'We cannot start the payment right now. Try again in a moment.',
+  payment_limit: 'There have been too many payment attempts. Try again later.',
+  payment_failed: 'The payment did not go through. You can try again.',
+  payment_closed: 'This checkout has expired or was canceled. No order was placed.',
+  payment_replaced: 'Another order was placed from this cart. Any second payment will be refunded.',
+  payment_waiting: 'Checking your payment…',
+  payment_unconfirmed: 'Your payment is not confirmed yet',
+  payment_unknown: 'We cannot show this order here',
+  payment_promise: 'If you have paid, your order will be confirmed. You do not need to pay again.',
+  payment_open: 'Your payment is not finished',
+  continue_payment: 'Continue payment',
+  check_again: 'Check again',
+  back: 'Back to cart',
+  thanks: 'Thank you for your order',
+  order_number: 'Order number:',
 };
 
 export type Label = keyof typeof defaultLabels;

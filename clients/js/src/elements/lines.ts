@@ -27,11 +27,11 @@ export function savedView(model: Model): TemplateResult | undefined {
   return html`<div part="saved" class="saved"><h3>${model.language.label('saved')}</h3>${linesView(model, lines)}</div>`;
 }
 
-/** Repeats the lines in brief, for a shopper who has scrolled past them to the order button. */
-export function goodsView(model: Model): TemplateResult {
+/** Lists the lines in brief, as for a shopper who has scrolled past them to the order button. */
+export function goodsView(model: Model, lines: QuotedLine[] = pricedLines(model)): TemplateResult {
   const row = (line: QuotedLine) => html`
     <div><dt>${line.quantity} × <bdi>${namesOf(model, line).name}</bdi></dt><dd>${model.language.money(line.subtotal)}</dd></div>`;
-  return html`<dl part="goods" class="goods">${pricedLines(model).map(row)}</dl>`;
+  return html`<dl part="goods" class="goods">${lines.map(row)}</dl>`;
 }
 
 function lineView(model: Model, line: QuotedLine): TemplateResult {

@@ -4,15 +4,21 @@ import { describeMessage, describeProblem } from '../texts.js';
 import type { Problem, QuoteMessage } from '../types.js';
 import { loginChanged } from './browser-login.js';
 import type { Model } from './model.js';
+import type { PaymentProblem } from './payment.js';
 
 const unauthorized: Problem = { type: '/problems/unauthorized', detail: '' };
 
 const box = (text: string, severity: QuoteMessage['severity']): TemplateResult =>
-  html`<p part="message ${severity}" class="message ${severity}">${text}</p>`;
+  html`<p part="message ${severity}" class="message ${severity}"><bdi>${text}</bdi></p>`;
 
 export function messagesView({ messages, language }: Model, belongs: (message: QuoteMessage) => unknown): TemplateResult {
   const boxes = messages.filter(belongs).map((message) => box(describeMessage(message, language), message.severity));
   return html`<div class="messages" aria-live="polite">${boxes}</div>`;
+}
+
+function problemText({ cart, language }: Model, problem: PaymentProblem): string {
+  if (problem.message) return language.shopText(problem.message);
+  return problem.label ? language.label(problem.label) : describeProblem(problem, { ...language, lines: cart.line_items });
 }
 
 /**
@@ -20,11 +26,11 @@ export function messagesView({ messages, language }: Model, belongs: (message: Q
  * @param hideErrors is for a form that is not open yet, because most errors ask for one of its fields
  */
 export function noticesView(model: Model, { hideErrors }: { hideErrors: boolean }): TemplateResult {
-  const { cart, client, language, login, loginExpired, messages, quoting } = model;
+  const { client, language, login, loginExpired, messages, quoting } = model;
   const expiry = loginExpired ? unauthorized : undefined;
   const loginProblem = login?.outdated ? loginChanged : expiry;
   const problem = loginProblem ?? model.problem;
-  const text = problem && describeProblem(problem, { ...language, lines: cart.line_items });
+  const text = problem && problemText(model, problem);
   const name = problem && model.refusedProducts.get(problem);
   const alert = name ? language.label('refused', { text: text!, name }) : text;
   const notices = messages

@@ -17,6 +17,7 @@ import { loadData } from './data.js';
 import type { AddressFormats } from './fields.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
+import { Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
 
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
@@ -38,6 +39,7 @@ export class Model extends EventTarget {
   readonly options: ElementOptions;
   readonly language: Language;
   readonly availability: Availability;
+  readonly payment = new Payment(this);
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
@@ -59,7 +61,7 @@ export class Model extends EventTarget {
   /** The key of the line that was just added, until the drawer has scrolled to it. */
   addedLine?: string;
   /** Why the shopper's last action failed. */
-  problem?: Problem;
+  problem?: PaymentProblem;
   /** Whether a checkout is being opened, or the page is being left for the payment. */
   paying = false;
   /** Why the last checkout did not open. Unlike `problem`, it outlasts further actions. */
@@ -102,6 +104,12 @@ export class Model extends EventTarget {
 
   get drawer() {
     return [...this.views].find((view) => !view.inline);
+  }
+
+  /** The cart element that shows the outcome of a payment. A page may have a drawer besides its inline cart. */
+  get payingView() {
+    const paying = [...this.views].filter((view) => view.hasAttribute('pay'));
+    return paying.find((view) => view.inline) ?? paying.at(0);
   }
 
   get messages(): QuoteMessage[] {
@@ -167,11 +175,15 @@ export class Model extends EventTarget {
     });
   }
 
-  /** Opens a checkout at the total that the shopper saw, and sends the shopper to `url` with it and the shop's `fields`. */
-  async pay(url: string, total?: Money | null, fields: Entry[] = [], target: string | null = null): Promise<void> {
+  /**
+   * Opens a checkout at the total that the shopper saw, and posts it to `url` with the shop's `fields`. Without `url`, it
+   * pays through the node.
+   */
+  async pay(url: string | null, total?: Money | null, fields: Entry[] = [], target: string | null = null): Promise<void> {
     if (this.paying) return;
     this.paying = true;
     const shown = this.quote;
+    let leaves = true;
     const problem = await this.run((client) => despiteOverload(async () => {
       // The click often also saves the last field, which outdates the quote.
       if (!client.currentQuote?.total) await client.quote();
@@ -180,12 +192,16 @@ export class Model extends EventTarget {
       if (!total || !sameCodeAmounts(shown, quote)) throw errorOf({ ...notAsShown, quote });
 
       const { id } = await client.checkout({ expected_total: total });
+      if (url === null) {
+        leaves = await this.payment.start(id, fields, target);
+        return;
+      }
       const token = client.key?.token;
       const credential: Entry = token ? ['cart_token', token] : ['jwt', await this.login!.jwt()];
       post(url, target, [['checkout_id', id], ...(credential[1] ? [credential] : []), ...fields]);
     }));
     this.#rejection = problem;
-    if (problem) this.#stopPaying();
+    if (problem || !leaves) this.#stopPaying();
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
   }
 
@@ -215,7 +231,7 @@ export class Model extends EventTarget {
     });
     if (!response.ok) this.overloaded = isOverload(await peek(response));
     const recovered = this.#unreachable && response.ok;
-    if (recovered && !this.problem?.type) this.problem = undefined;
+    if (recovered && !this.problem?.type && !this.problem?.label) this.problem = undefined;
     const failed = response.status >= 500 && !this.overloaded;
     if (recovered || failed) this.#unreachable = failed;
     const expired = response.status === 401 && 'Authorization' in init.headers!;
@@ -230,6 +246,7 @@ export class Model extends EventTarget {
     this.loginExpired = false;
     void this.client?.refresh();
     if (this.quoting?.status === 'failed') void this.quoting.request();
+    void this.payment.check();
     this.notify();
   };
 

@@ -45,7 +45,7 @@ button { cursor: pointer; touch-action: manipulation; }
 .badge { min-width: 1.8em; padding: 0 .5em; border-radius: 1em; font-size: .75em; font-weight: 600; line-height: 1.8; text-align: center; }
 .badge:not([data-empty]) { background: var(--_accent); color: var(--_on-accent); }
 
-.message { margin-top: .6em; padding: .6em .9em; border-radius: var(--_radius); background: var(--_line); font-size: .875em; }
+.message { margin-top: .6em; padding: .6em .9em; border-radius: var(--_radius); background: var(--_line); font-size: .875em; scroll-margin: 1em; }
 .message.error { background: color-mix(in srgb, var(--_error) 10%, var(--_background)); color: var(--_error); }
 
 fieldset { margin-top: 1.75em; border: 0; }
@@ -72,11 +72,11 @@ const contents = `
 .panel { background: var(--_background); color: var(--_text); font-size: max(1em, 16px); line-height: 1.4; text-align: start; overflow-wrap: anywhere; }
 .header { display: flex; align-items: center; justify-content: space-between; flex: none; min-height: 4em; padding: 0 1.25em; border-bottom: 1px solid var(--_line); }
 h2 { font-size: 1.2em; font-weight: 600; }
-h2:focus-visible { outline: 0; }
+h2:focus-visible, #outcome { outline: 0; }
 .close { width: 2.75em; height: 2.75em; margin-inline-end: -.75em; }
 .body { position: relative; padding: 0 1.25em 1.5em; }
 .empty { display: grid; flex: 1; place-content: center; justify-items: center; gap: .75em; padding: 4em 1.25em; text-align: center; }
-.empty svg { width: 4.5em; height: 4.5em; padding: 1.1em; border-radius: 50%; background: var(--_tint); color: var(--_muted); }
+:is(.empty, #outcome) svg { width: 4.5em; height: 4.5em; padding: 1.1em; border-radius: 50%; background: var(--_tint); color: var(--_muted); }
 
 .line { display: grid; grid-template-columns: auto 1fr auto; column-gap: 1em; padding: 1.1em 0; border-bottom: 1px solid var(--_line); }
 .image { position: relative; display: grid; grid-row: span 2; place-items: center; width: 4.75em; height: 4.75em; overflow: hidden; border-radius: var(--_radius); background: var(--_tint); color: var(--_edge); }
@@ -108,7 +108,14 @@ dl div, .total { display: flex; justify-content: space-between; gap: 1em; margin
 dl { font-size: .9375em; }
 .sums[aria-busy=true] { color: var(--_muted); }
 .total { margin-top: .4em; font-size: 1.15em; font-weight: 600; }
-::slotted([slot=footer]) { margin: 1em 0 0; color: var(--_muted); font-size: .8125em; text-align: center; }`;
+::slotted([slot=footer]) { margin: 1em 0 0; color: var(--_muted); font-size: .8125em; text-align: center; }
+
+.outcome { display: grid; gap: .75em; width: 100%; max-width: 30em; margin: 0 auto; padding: 2em 1.25em; }
+#outcome { display: grid; justify-items: center; gap: .4em; margin-bottom: .5em; text-align: center; text-wrap: balance; }
+#outcome h3 { margin: .3em 0 0; font-size: 1.2em; }
+[data-step=thanks] #outcome svg { background: var(--_accent); color: var(--_on-accent); }
+.order { margin-bottom: .5em; padding: 1em 1.25em; border-radius: var(--_radius); background: var(--_tint); }
+::slotted([slot=thanks]) { margin: 0 0 .5em; text-align: center; }`;
 
 // Notices are on the side of the payment button where they cannot move it during a click. During the checkout,
 // the drawer's footer scrolls with the form, which needs the space on a phone.
@@ -125,7 +132,9 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 @media (prefers-reduced-motion: no-preference) {
   dialog[open] { animation: enter .25s ease-out; }
   dialog:dir(rtl) { --_offscreen: -100%; }
+  [data-step=payment_waiting] svg { animation: turn 1s linear infinite; }
 }
+@keyframes turn { to { rotate: 1turn; } }
 @keyframes enter { from { translate: var(--_offscreen, 100%); } }
 
 .inline { container-type: inline-size; overflow: clip; border: 1px solid var(--_line); border-radius: calc(1.5 * var(--_radius)); }

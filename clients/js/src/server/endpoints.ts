@@ -12,6 +12,7 @@ export type CatalogRequest = Schemas['CatalogRequest'];
 export type CatalogResponse = Schemas['CatalogResponse'];
 export type CatalogItem = Schemas['CatalogItem'];
 export type HoldInput = Schemas['HoldInput'];
+export type PaymentResponse = Schemas['PaymentResponse'] & Required<Pick<Schemas['PaymentResponse'], 'state'>>;
 export type QuoteRequest = Schemas['QuoteRequest'];
 export type QuoteResponse = Schemas['QuoteResponse'];
 
@@ -36,6 +37,30 @@ export type WebhookHandlers = {
   'cart.abandoned'?: (cart: Cart, event: WebhookEvent) => unknown;
 };
 
+type PaymentMessage = Schemas['PaymentRequest'];
+
+/** A request to the payment endpoint in which the fields K are set too. */
+type PaymentMessageWith<K extends keyof PaymentMessage> = Required<Pick<PaymentMessage, 'type' | 'action' | 'checkout_id' | 'attempt' | 'idempotency_key' | K>>;
+
+export type CreatePaymentRequest = PaymentMessageWith<'checkout' | 'amount' | 'fields'> & Pick<PaymentMessage, 'client_address'>;
+export type ExistingPaymentRequest = PaymentMessageWith<'reference'>;
+
+type PaymentHandler<T> = (request: T) => PaymentResponse | Promise<PaymentResponse>;
+
+/**
+ * Each handler returns the payment's state after its action, and throws if it does not know that state. All but `create`
+ * can be called again, also concurrently.
+ */
+export interface PaymentHandlers {
+  /** Creates a payment on the provider's page, or refuses it. It must not charge, because its response can be lost. */
+  create: PaymentHandler<CreatePaymentRequest>;
+  status: PaymentHandler<ExistingPaymentRequest>;
+  /** Keeps the payment from taking money, if that is still possible. It never refunds. */
+  cancel: PaymentHandler<ExistingPaymentRequest>;
+  /** Returns the money of a payment that bought nothing. It must refund a payment only once. */
+  refund: PaymentHandler<ExistingPaymentRequest>;
+}
+
 /** Enough for the largest cart, in bytes. The body must be read before its signature can be checked. */
 const maxBody = 16 << 20;
 
@@ -47,6 +72,14 @@ export function catalogEndpoint(lookUp: (request: CatalogRequest) => CatalogResp
 /** Returns the handler for `--quote-url`. `quote` computes unit prices, discounts, shipping and tax for exactly the given cart. */
 export function quoteEndpoint(quote: (request: QuoteRequest) => QuoteResponse | Promise<QuoteResponse>, options?: EndpointOptions) {
   return endpoint<QuoteRequest>('cart.quote', options, async (request) => Response.json(await quote(request)));
+}
+
+/** Returns the handler for `--payment-url`. It responds to `check`, and to the actions of later releases, with `{}`. */
+export function paymentEndpoint(handlers: PaymentHandlers, options?: EndpointOptions) {
+  return endpoint<CreatePaymentRequest & ExistingPaymentRequest>('payment', options, async (request) => {
+    const action = (['create', 'status', 'cancel', 'refund'] as const).find((name) => name === request.action);
+    return Response.json(action ? await handlers[action](request) : {});
+  });
 }
 
 /** Returns the handler for `--webhook-url`. It acknowledges events that have no handler. */

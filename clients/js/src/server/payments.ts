@@ -5,6 +5,7 @@
 // - An attempt is failed only when its payment can no longer take money.
 // - A payment is refunded only after cartd has rejected it for good.
 // - A checkout is reported as unpaid only if it has no pending attempt.
+// - A managed attempt belongs to cartd's payment endpoint, so it causes no call to the provider and no write.
 //
 // api/shop is the same helper in Go. Both run the scenarios in api/shop/testdata/payments.json.
 import type { components } from '../openapi.gen.js';
@@ -66,6 +67,7 @@ export class Payments {
     const checkout = await this.#read();
     const latest = latestAttempt(checkout);
     const { attempt, reference } = given ?? latest ?? {};
+    if (attemptsOf(checkout).some((stored) => stored.managed && stored.attempt === attempt)) return resultOf(checkout);
     if (!attempt || !reference) {
       const interrupted = latest?.state === 'pending' && !latest.reference && isOverdue(latest);
       return interrupted ? this.cancel() : resultOf(checkout);
@@ -79,7 +81,8 @@ export class Payments {
   async cancel(): Promise<KnownPaymentResult> {
     const checkout = await this.#read();
     if (checkout.payment?.state !== 'pending') return this.resume();
-    const { attempt, reference } = checkout.payment;
+    const { attempt, reference, managed } = checkout.payment;
+    if (managed) return resultOf(checkout);
     // Another request may be between creating the payment and confirming it. The idempotency key finds that payment.
     const found = reference ?? (await this.#create(checkout, checkout.payment as Attempt).catch(async (error) => {
       if ((await this.#read()).payment?.state === 'pending') throw error;
@@ -93,7 +96,8 @@ export class Payments {
   async #try(): Promise<PaymentResult | undefined> {
     const checkout = await this.#read();
     if (checkout.state === 'completed') return this.resume();
-    const { total } = checkout;
+    const { total, payment: latest } = checkout;
+    if (latest?.managed && latest.state === 'pending') return resultOf(checkout);
     if (!total) throw cartdError(422, '/problems/validation-failed', 'The checkout has no total, so it cannot be paid.');
     // cartd completes an expired checkout for the sake of late payments, and a total of zero has none.
     if (total.amount === 0 && checkout.state !== 'open') return { status: 'closed', soldBy: checkout.sold_by, refunded: false };
@@ -107,6 +111,7 @@ export class Payments {
       return this.#blocked(error);
     }
 
+    if (attempt.managed) return { status: 'processing', checkoutId: this.#id };
     const reference = attempt.reference ?? (await this.#create(checkout, attempt));
     if (!reference) return undefined;
     const payment = this.#payment(checkout, attempt.attempt, reference);
@@ -234,7 +239,7 @@ export class Payments {
   /** Returns the result for a checkout that `paying` has completed, after it has canceled or refunded a later payment. */
   async #finish(checkout: Checkout, paying: Payment): Promise<KnownPaymentResult> {
     const latest = latestAttempt(checkout);
-    if (latest?.reference && latest.attempt > paying.attempt) {
+    if (latest?.reference && !latest.managed && latest.attempt > paying.attempt) {
       const surplus = this.#payment(checkout, latest.attempt, latest.reference);
       await this.#settle(checkout, surplus, await this.#provider.retrieve(surplus));
     }

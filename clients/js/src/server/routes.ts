@@ -55,11 +55,12 @@ async function route(request: Request, body: Uint8Array, session: Session, heade
     return forward(request, body, session, headers, `/carts/${cartId}`, path);
   }
 
-  const [, checkoutId, action = ''] = /\/v1\/checkouts\/([\w-]{22})(\/cancel)?$/.exec(pathname) ?? [];
+  const [, checkoutId, action = ''] = /\/v1\/checkouts\/([\w-]{22})(\/cancel|\/pay|\/settle)?$/.exec(pathname) ?? [];
   if (checkoutId && method === (action ? 'POST' : 'GET')) {
-    const checkout = await session.callCheckout(method, checkoutId, action);
-    if (!checkout) throw cartdError(404, '/problems/checkout-not-found', 'There is no such checkout.');
-    return Response.json(checkout, { headers });
+    const isPayment = action === '/pay' || action === '/settle';
+    const result = await (isPayment ? session.callPayment(checkoutId, action, body.length ? body : undefined) : session.callCheckout(method, checkoutId, action));
+    if (!result) throw cartdError(404, '/problems/checkout-not-found', 'There is no such checkout.');
+    return Response.json(result, { headers });
   }
 
   if (method === 'POST' && pathname.endsWith('/v1/carts')) {

@@ -1,19 +1,22 @@
 // Decides which cart belongs to the shopper of a request, and calls cartd with that shopper's rights.
 import { leavesLines } from '../lines.js';
 import { isOverload } from '../request.js';
-import type { Cart, Checkout, MergeReport, Snapshot } from '../types.js';
+import type { Cart, Checkout, MergeReport, PayResult, Snapshot } from '../types.js';
 import { asGuest, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
 import { digest } from './digest.js';
 import { combineDuplicates } from './duplicates.js';
 import { CartdError, cartdError, isGone, isRejection, unlessGone } from './error.js';
 import type { CookieJar } from './jar.js';
-import { segment, type Call, type Deadline, type Reply, type Transport } from './transport.js';
+import { Deadline, segment, type Call, type Reply, type Transport } from './transport.js';
 
 type Credentials = Record<string, string>;
 
 export const snapshotOf = ({ response, body }: Reply<Cart>): Snapshot => ({ cart: body, context: response.headers.get('Cart-Context') ?? '' });
 
 const notFound = () => cartdError(404, '/problems/cart-not-found', "This is not the shopper's cart.");
+
+/** The least deadline of `pay` and `settle`, in ms. A node may call the shop's payment endpoint several times. */
+const paymentTimeout = 35_000;
 
 /** The latest `ensure` of each request. Concurrent commands wait for it, so that they create only one cart. */
 const ensuring = new WeakMap<CookieJar, Promise<unknown>>();
@@ -105,12 +108,18 @@ export class Session {
   }
 
   /** Calls a route of checkout `id`. It returns undefined if the checkout is not the shopper's. */
-  async callCheckout(method: string, id: string, action = '') {
+  async callCheckout<T = Checkout>(method: string, id: string, action = '', more?: Partial<Call>) {
     if (!/^[\w-]+$/.test(id)) return undefined;
-    for (const credentials of this.checkoutCredentials()) {
-      const reply = await unlessGone(this.call<Checkout>(method, `/checkouts/${id}${action}`, credentials));
+    for (const headers of this.checkoutCredentials()) {
+      const reply = await unlessGone(this.transport.call<T>({ method, path: `/checkouts/${id}${action}`, headers, deadline: this.deadline, ...more }));
       if (reply) return reply.body;
     }
+  }
+
+  /** Is like `callCheckout`, for `/pay` and `/settle`. It asks each node only once, because each `pay` uses up an attempt. */
+  callPayment(id: string, action: string, body?: object) {
+    const deadline = new Deadline(Math.max(this.deadline.timeout, paymentTimeout));
+    return this.callCheckout<PayResult>('POST', id, action, { body, deadline, rounds: 1 });
   }
 
   /** Saves the context of a write, so that the next page shows that write whichever node it reads from. */

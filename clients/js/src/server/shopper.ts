@@ -1,7 +1,7 @@
 // The calls that pages and actions make for the shopper of the present request.
 import { fieldOf, invalidForm, parseCartForm, type FormFields } from '../forms.js';
 import { findLine, lineNotFound, sameIds, selectedIds, selectionIgnored, selectLines, type LineChanges, type LineFilter } from '../lines.js';
-import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';
+import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';
 import { checkout, type CheckoutOptions } from './checkout.js';
 import { headersOf, isForeignContext, type CommandOptions } from './context.js';
 import { CartdError, cartdError, shopperProblem } from './error.js';
@@ -17,7 +17,7 @@ export interface QuotedSnapshot extends Snapshot {
 /**
  * The cart of one shopper. Methods throw a `CartdError` if cartd rejects the request or does not respond in time.
  *
- * `get`, `snapshot`, `quote` and `readCheckout` work while a page renders. The others may have to set a cookie.
+ * `get`, `snapshot`, `quote`, `readCheckout` and `settleCheckout` work while a page renders. The others may have to set a cookie.
  */
 export interface Shopper {
   /** Returns the cart, or undefined if a guest has none. Reading never creates a cart. */
@@ -58,6 +58,13 @@ export interface Shopper {
   /** Returns a checkout, or undefined if it is not this shopper's. */
   readCheckout(id: string): Promise<Checkout | undefined>;
   cancelCheckout(id: string): Promise<Checkout | undefined>;
+  /**
+   * Starts or continues a payment through the shop's payment endpoint. It returns undefined if the checkout is not this
+   * shopper's. It is safe to repeat with the same `fields`, and can take 30 s.
+   */
+  payCheckout(id: string, options?: PayOptions): Promise<PayResult | undefined>;
+  /** Looks up the payment that `payCheckout` started, and completes the checkout if it is paid. It can take 30 s. */
+  settleCheckout(id: string): Promise<PayResult | undefined>;
 
   /**
    * Merges the guest cart into the customer's cart, and returns what changed. Any other call merges too, so this is only
@@ -158,6 +165,8 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     checkout: async (options = {}) => checkout(await open('write'), options, select),
     readCheckout: async (id) => (await open('read')).callCheckout('GET', id),
     cancelCheckout: async (id) => (await open('write')).callCheckout('POST', id, '/cancel'),
+    payCheckout: async (id, options) => (await open('write')).callPayment(id, '/pay', { fields: options?.fields }),
+    settleCheckout: async (id) => (await open('write')).callPayment(id, '/settle'),
 
     async logIn(customer) {
       const session = await open('write', customer);

@@ -1,0 +1,173 @@
+// Takes a checkout through the shop's payment endpoint, and follows its payment after the shopper has returned.
+import { errorOf, sleep, withJitter, type Failure } from '../request.js';
+import type { PayResult, Problem } from '../types.js';
+import { navigate, type Entry } from './controls.js';
+import type { Label } from './language.js';
+import type { Model } from './model.js';
+
+/** The parameter of the page's URL that names the checkout. The shop's endpoint adds it to the provider's return URL. */
+const parameter = 'cartd_checkout';
+
+/** The pause between checks of a payment that is processing, and how long they go on, in ms. */
+const pollInterval = 2000;
+const pollTime = 60_000;
+
+/** A problem that the cart describes with the shop's message, or else with a label. */
+export type PaymentProblem = Problem & { label?: Label; message?: string };
+
+/**
+ * What the cart shows instead of its lines:
+ * - `payment_waiting`: the payment is being checked.
+ * - `payment_unconfirmed`: it was still processing when the checks ended, or they failed.
+ * - `payment_open`: the shopper has not paid yet.
+ * - `payment_unknown`: this browser may not see the checkout.
+ * - `thanks`: the order is placed.
+ */
+export type Step = Extract<Label, 'payment_waiting' | 'payment_unconfirmed' | 'payment_open' | 'payment_unknown' | 'thanks'>;
+
+const isWebURL = (url = '') => /^https?:\/\//i.test(url);
+
+/** Returns the `fields` of a payment. The values of controls that share a name are joined. */
+function fieldsOf(entries: Entry[]): Record<string, string> {
+  const valuesOf = (name: string) => entries.filter(([other]) => other === name).map(([, value]) => value);
+  return Object.fromEntries(entries.map(([name]) => [name, valuesOf(name).join(', ')]));
+}
+
+/** Returns the problem of a result that leaves the shopper with the cart, and undefined for any other result. */
+function problemOf({ status, url, message, checkout }: PayResult): PaymentProblem | undefined {
+  const detail = `The payment is ${status}.`;
+  if (status === 'unpaid') return { detail, label: 'payment_failed', message };
+  if (status === 'closed') return { detail, label: checkout.sold_by ? 'payment_replaced' : 'payment_closed' };
+  if (status === 'action-required' && !isWebURL(url)) return { detail, label: 'payment_unavailable' };
+  return undefined;
+}
+
+/** Adds a label to an error of `pay`, unless the problem has a fitting text of its own. */
+function explain(error: Failure): never {
+  const problem: PaymentProblem = { ...error.problem! };
+  if (problem.status === 429) problem.label = 'payment_limit';
+  else if (![401, 409, 422].includes(problem.status!)) problem.label = 'payment_unavailable';
+  throw Object.assign(error, { problem });
+}
+
+export class Payment {
+  step?: Step;
+  /** The result that the steps `thanks` and `payment_open` show. */
+  result?: PayResult;
+  /** Whether the cart has yet to open, and to move the focus to the step or the problem. */
+  needsAttention = false;
+  readonly #model: Model;
+  /** The checkout that `step` is about. */
+  #id?: string;
+  /** The number of the latest run of checks. An earlier run ends without an effect. */
+  #run = 0;
+  /** The last checkout for which `cartd-order` was dispatched. */
+  #reported?: string;
+
+  constructor(model: Model) {
+    this.#model = model;
+    // The shopper may have paid in another tab or app, or come back with the Back button.
+    document.addEventListener('visibilitychange', () => !document.hidden && this.step !== 'thanks' && this.check());
+  }
+
+  /** Pays for a checkout, and reports whether the page is being left for the provider's. */
+  async start(id: string, entries: Entry[], target: string | null): Promise<boolean> {
+    const pay = () => this.#model.client!.payCheckout(id, { fields: fieldsOf(entries) });
+    // If only the response was lost, the order may be placed. Repeating the request is safe, and returns that result.
+    const result = await pay().catch((error: Failure) => (error.problem?.type || error.retryAfter ? Promise.reject(error) : pay())).catch(explain);
+    const problem = problemOf(result);
+    if (problem) throw errorOf(problem);
+    if (result.status === 'action-required') {
+      // The Back button may have restored this page while the request was in flight.
+      if (this.#model.paying) navigate(result.url!, target);
+      return this.#model.paying;
+    }
+    this.#follow(id);
+    this.#show(result);
+    if (result.status !== 'completed') void this.check();
+    return false;
+  }
+
+  /** Follows the checkout that the page's URL names, if any. */
+  readURL(): void {
+    const id = new URLSearchParams(location.search).get(parameter)?.match(/^[\w-]+/)?.[0];
+    if (id === this.#id) return;
+    this.#follow(id);
+    void this.check();
+  }
+
+  /** Returns to the cart. A reload then shows the cart too. */
+  dismiss = (): void => {
+    if (this.#id) this.#follow();
+  };
+
+  /** Checks the payment at the shopper's request. */
+  checkAgain = (): void => {
+    this.#set('payment_waiting');
+    void this.check();
+  };
+
+  /** Checks the payment, if there is one, until it has a result or the time is up. */
+  async check(): Promise<void> {
+    const id = this.#id;
+    const run = ++this.#run;
+    const deadline = performance.now() + pollTime;
+    // Only the first response may have the shop's message, so a run that has been replaced must not ask.
+    const client = id && (await this.#model.opened);
+    while (client && run === this.#run) {
+      const outcome = await client.settleCheckout(id).catch((error: Failure) => error);
+      if (run !== this.#run) return;
+      let delay = pollInterval;
+      if (outcome instanceof Error) {
+        // A customer's token may still arrive. The model then checks again.
+        if ([401, 403, 404, 410].includes(outcome.problem?.status!)) return this.#set('payment_unknown');
+        delay = Math.max(delay, withJitter(outcome.retryAfter ?? 0));
+      } else if (!this.#show(outcome)) {
+        return;
+      }
+      if (performance.now() + delay > deadline) return this.#set(this.step === 'payment_waiting' ? 'payment_unconfirmed' : this.step);
+      await sleep(delay);
+    }
+  }
+
+  /** Shows a result, and reports whether the payment is still processing. */
+  #show(result: PayResult): boolean {
+    const { status, checkout } = result;
+    const problem = problemOf(result);
+    this.result = result;
+    if (problem) {
+      this.#model.problem = problem;
+      this.#follow();
+      this.needsAttention = true;
+    } else if (status === 'completed') {
+      this.#set('thanks');
+      if (this.#reported === checkout.id) return false;
+      this.#reported = checkout.id;
+      this.needsAttention = true; // The shopper may have closed the drawer while waiting.
+      this.#model.payingView?.dispatchEvent(new CustomEvent('cartd-order', { bubbles: true, composed: true, detail: { checkout } }));
+    } else {
+      this.#set(status === 'action-required' ? 'payment_open' : 'payment_waiting');
+    }
+    return this.step === 'payment_waiting';
+  }
+
+  /** Switches to a checkout, or to none, and keeps it in the page's URL for a reload. */
+  #follow(id?: string): void {
+    const url = new URL(location.href);
+    if (url.searchParams.get(parameter) !== (id ?? null)) {
+      if (id) url.searchParams.set(parameter, id);
+      else url.searchParams.delete(parameter);
+      // A frame without a URL of its own cannot change it.
+      if (isWebURL(url.href)) history.replaceState(history.state, '', url);
+    }
+    this.#id = id;
+    this.#run++;
+    this.needsAttention = !!id;
+    this.#set(id ? 'payment_waiting' : undefined);
+  }
+
+  #set(step?: Step): void {
+    this.step = step;
+    this.#model.notify();
+  }
+}

@@ -1,0 +1,30 @@
+//go:build e2e
+
+package browser
+
+import (
+	"testing"
+
+	"cartd/internal/testutil/filetest"
+	"cartd/test/internal/harness"
+)
+
+// TestPay tests <cartd-cart pay> against a node whose shop is in pay-shop.js.
+func TestPay(t *testing.T) {
+	cartd, _ := harness.Build(t)
+	chromium := findChromium(t)
+	readSources(t)
+	const (
+		issuer    = "https://login.shop.example/"
+		jwtSecret = "a secret that only these tests use"
+		products  = "sku,title,price,currency,sales_limit\nMUG,Stoneware mug,14.00,EUR,\nLAMP,Brass lamp,45.00,EUR,1\n"
+	)
+	shop := "http://" + harness.FreeAddress(t)
+	node := start(t, cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir(),
+		"--products", filetest.New(t, products), "--products-stock", "--cors-origin", shop,
+		"--quote-url", shop+"/quote", "--payment-url", shop+"/payment",
+		"--webhook-secret-file", filetest.New(t, "whsec_YSBzZWNyZXQgdGhhdCBvbmx5IHRoZXNlIHRlc3RzIHVzZQ=="),
+		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
+		"--rate-limit", "0", "--quote-timeout", "10s", "--ledger-timeout", "10s")
+	runTests(t, "pay", "CARTD_URL="+shop, "NODE_URL="+node, "CHROMIUM="+chromium, "CARTD_JWT_ISSUER="+issuer, "CARTD_JWT_SECRET="+jwtSecret)
+}
