@@ -123,6 +123,21 @@ func TestFailedWriteIsUnderReplicated(t *testing.T) {
 	})
 }
 
+// A busy peer can take a second to acknowledge or confirm a write. No client has been told that it is safe, so nothing is at risk.
+func TestSlowWriteIsNotUnderReplicated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
+		defer db.failUnavailable("busy")()
+		add := c.begin("", addN("A", 1))
+		testutil.Sleep(time.Second)
+		wantBacklog(t, s, 1, time.Second, 0)
+		peers.acknowledge(1)
+		wantResponse(t, add, "A=3")
+	})
+}
+
 // A standalone node reports the writes that wait for a commit as its backlog.
 func TestBacklogOfAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -24,8 +24,9 @@ const (
 
 // watched is a pending change in one of the escalation lists.
 type watched[C any] struct {
-	at     int64 // when it was created, or last abandoned or resent
-	change C
+	created int64
+	at      int64 // when it was created, or last abandoned or resent
+	change  C
 }
 
 // Watch starts the escalation of a new change. Unless it becomes durable first, a local change is hedged,
@@ -34,7 +35,8 @@ func (q *Queue[C]) Watch(change C) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wakeLocked()
-	q.beforeHedge = append(q.beforeHedge, watched[C]{q.elapsed(), change}) // read under the lock, to keep the list sorted
+	now := q.elapsed() // read under the lock, to keep the list sorted
+	q.beforeHedge = append(q.beforeHedge, watched[C]{now, now, change})
 }
 
 // Steps perform the escalation of a change. Each reports whether the change is still pending, and must stay watched.
@@ -70,12 +72,12 @@ func (q *Queue[C]) Escalate(now int64, steps Steps[C]) {
 		case again:
 			extended = append(extended, w)
 		case pending:
-			abandoned = append(abandoned, watched[C]{now, w.change})
+			abandoned = append(abandoned, watched[C]{w.created, now, w.change})
 		}
 	}
 	for _, w := range toResend {
 		if steps.Resend(w.change) {
-			abandoned = append(abandoned, watched[C]{now, w.change})
+			abandoned = append(abandoned, watched[C]{w.created, now, w.change})
 		}
 	}
 
@@ -111,11 +113,20 @@ func (q *Queue[C]) Watched() []C {
 	return changesIn(q.beforeHedge, q.beforeSpread, q.beforeGiveUp, q.extended, q.abandoned)
 }
 
-// Overdue returns the watched changes that were still pending when GiveUpAfter had passed.
-func (q *Queue[C]) Overdue() []C {
+// Overdue returns the watched changes that were still pending when GiveUpAfter had passed. The old ones are older than
+// GiveUpOnPeers, which a merely busy peer does not explain.
+func (q *Queue[C]) Overdue() (old, recent []C) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return changesIn(q.extended, q.abandoned)
+	cutoff := q.elapsed() - int64(GiveUpOnPeers)
+	for _, w := range slices.Concat(q.extended, q.abandoned) {
+		if w.created <= cutoff {
+			old = append(old, w.change)
+		} else {
+			recent = append(recent, w.change)
+		}
+	}
+	return old, recent
 }
 
 func changesIn[C any](lists ...[]watched[C]) (changes []C) {

@@ -2,6 +2,7 @@ package resident
 
 import (
 	"math"
+	"slices"
 
 	"cartd/cart/internal/commit"
 	"cartd/cart/internal/flush"
@@ -127,7 +128,7 @@ func (t *Table) replaced(lost flush.Loss) bool {
 //
 //   - All unsaved changes, while no write quorum is reachable.
 //   - Changes that a lost peer may have held, until that peer is replaced.
-//   - Writes that failed because no peer acknowledged them.
+//   - Writes that failed because no peer acknowledged them, and others that have been pending for flush.GiveUpOnPeers.
 func (t *Table) underReplicated() int {
 	cutoff := int64(math.MinInt64) // carts that were already dirty at this time are under-replicated
 	if t.Mode.DefersSaves() {
@@ -140,11 +141,14 @@ func (t *Table) underReplicated() int {
 		cutoff = min(cutoff, t.Clock.Elapsed()-int64(flush.GiveUpAfter))
 	}
 	carts := make(map[*Cart]bool)
-	for _, c := range t.queue.Overdue() {
+	old, recent := t.queue.Overdue()
+	for i, c := range slices.Concat(old, recent) {
 		r := c.resident
 		r.mu.Lock()
+		failed := c.author && c.closed
+		inFlight := i >= len(old) && !failed
 		countedInBacklog := r.oldest != nil && r.oldestAt/flush.AgeStep <= cutoff/flush.AgeStep
-		if !c.durable && !countedInBacklog {
+		if !c.durable && !inFlight && !countedInBacklog {
 			carts[r] = true
 		}
 		r.mu.Unlock()
