@@ -3,6 +3,7 @@ package api
 import (
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
+	"cartd/internal/engine/overload"
 )
 
 const (
@@ -80,7 +81,7 @@ var endpoints = []endpoint{
 		fields: []newInput{added(rules.WireSelling, "adjustable").within("operations"), added(wire.Orders, "hold_price").within("operations")},
 	},
 	{method: "GET", pattern: eventsRoute, audience: holdersOrStaff},
-	{method: "POST", pattern: ticketsRoute, audience: holdersOrStaff},
+	{method: "POST", pattern: ticketsRoute, audience: holdersOrStaff, priority: overload.Read},
 	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: rules.WireSelling},
 	{
 		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: bodyOfQuote,
@@ -99,7 +100,7 @@ var endpoints = []endpoint{
 	// Checkouts.
 	{
 		method: "POST", pattern: openRoute, audience: cartHolders,
-		waitsFor: theLedger | theShop, body: bodyOfOpening, stores: copyOfCart,
+		waitsFor: theLedger | theShop, body: bodyOfOpening, stores: copyOfCart, priority: overload.Opening,
 		since: rules.WireCustomers,
 		fields: []newInput{
 			added(rules.WireSelling, "expected_total", "adjustments", "private_metadata"),
@@ -118,7 +119,7 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "POST", pattern: settleRoute, handle: (*Server).settleCheckout, audience: cartHolders,
-		waitsFor: theLedger | thePayments, since: wire.Payments,
+		waitsFor: theLedger | thePayments, priority: overload.Essential, since: wire.Payments,
 	},
 	{
 		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment, audience: storefront,

@@ -140,6 +140,10 @@ func (s *Server) rejectWhileRefused(refused func() bool) MiddlewareFunc {
 // streams.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	g, counters := o.Guard, newLimitCounters(o.Metrics)
+	if o.Shedder != nil {
+		direct = append(direct, s.shed(o.Shedder))
+		streams = append(streams, s.shed(o.Shedder))
+	}
 	if o.Refused != nil {
 		direct = append(direct, s.rejectWhileRefused(o.Refused))
 		streams = append(streams, s.rejectWhileRefused(o.Refused))

@@ -155,8 +155,10 @@ type exchange struct {
 	measured bool
 	record   *record       // nil until a handler notes an id, or the record is written
 	took     time.Duration // until the response was complete, or an event stream started
+	deferred time.Duration // the part of took that the request waited for a Shedder
 
 	maybeApplied bool // the request is a write that was forwarded to an owner whose response did not arrive
+	shed         bool // this node or the cart's owner refused the request for overload, and logs a summary
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
@@ -270,7 +272,8 @@ func (x *exchange) shouldLog() bool {
 	case LogAll:
 		return true
 	case LogFailures:
-		return (x.status >= http.StatusInternalServerError || x.took >= slowRequest) && routeOf(x.request).pattern != "/readyz"
+		failedOrSlow := x.status >= http.StatusInternalServerError || x.took-x.deferred >= slowRequest
+		return failedOrSlow && !x.shed && routeOf(x.request).pattern != "/readyz"
 	}
 	return false
 }

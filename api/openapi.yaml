@@ -2735,7 +2735,7 @@ components:
           `detail` says which. Retry with the same `Idempotency-Key`.
         - `context-unavailable`: this node has not yet received the changes that `Cart-Context` identifies.
         - `cart-unavailable`: the cart cannot be loaded right now, or the node has not been admitted to its region.
-        - `overloaded`: the node is at its limit of concurrent requests, and did not process this one.
+        - `overloaded`: the node has more requests than it can serve, and did not process this one.
         - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
         - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
         - `checkout-unavailable`: the ledger is not configured, did not respond in time, or might have lost the checkout

@@ -2,6 +2,8 @@ package api
 
 import (
 	"net/http"
+
+	"cartd/internal/engine/overload"
 )
 
 // endpoint is a row of [endpoints]. It has everything that middleware needs to know about an operation.
@@ -16,6 +18,8 @@ type endpoint struct {
 	body     bodyKind
 	stores   stored // what it charges to the daily quotas
 	ofMyCart bool   // it goes to the owners of the customer's cart; otherwise to those of the cart in its path, if any
+
+	priority overload.Priority // under overload, if it is not the usual one; see priorityFor
 
 	since      uint64     // the wire version that all nodes must support
 	ownerSince uint64     // the wire version that only the handling node must support

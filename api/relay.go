@@ -325,6 +325,7 @@ func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (respon
 		y.server.fail(y.w, y.in, errOutcomeUnknown)
 		return true
 	}
+	exchangeOf(y.w).shed = problem == overloaded.name // owners have no other limit
 	y.copyHeader(response)
 	y.w.Write(body.Bytes()) // an error means that the client disconnected
 	return true

@@ -50,6 +50,8 @@ type Options struct {
 	// Forwarder forwards requests for carts that other nodes own. If it is nil, this node handles all requests.
 	Forwarder Forwarder
 	Guard     Guard
+	// Shedder, if non-nil, refuses a share of the requests under /v1 while the node is overloaded.
+	Shedder Shedder
 	// SharedAddress, if non-nil, is called whenever many shoppers seem to share the limits of one address. It is called
 	// concurrently, and must not block.
 	SharedAddress func(netip.Addr)

@@ -51,6 +51,16 @@ groups:
           description: "{{ $value | humanizePercentage }} of requests return a 5xx status."
           runbook_url: docs/operations.md#requests-fail
 
+      - alert: CartdOverloaded
+        expr: sum without (priority) (rate(cartd_requests_shed_total[1m])) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded"
+          description: "It refuses {{ $value | humanize }} requests per second, reads first. Payments are not refused."
+          runbook_url: docs/operations.md#a-node-is-overloaded
+
       - alert: CartdPanics
         expr: increase(cartd_http_panics_total[10m]) > 0 or increase(cartd_peer_http_panics_total[10m]) > 0
         labels:

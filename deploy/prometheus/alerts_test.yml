@@ -238,6 +238,23 @@ tests:
               description: "50% of them fail, so shoppers cannot check out or pay. Carts stay writable."
               runbook_url: docs/operations.md#the-shops-endpoint-fails
 
+  - name: an overload fires once it lasts, but a short one does not
+    interval: 30s
+    input_series:
+      - {series: 'cartd_requests_shed_total{instance="a",priority="read"}', values: '0x4 900x14 900+900x19 18000x10'}
+      - {series: 'cartd_requests_shed_total{instance="a",priority="write"}', values: '0x19 0+600x19 11400x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: CartdOverloaded, exp_alerts: []}
+      - eval_time: 15m
+        alertname: CartdOverloaded
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a is overloaded"
+              description: "It refuses 50 requests per second, reads first. Payments are not refused."
+              runbook_url: docs/operations.md#a-node-is-overloaded
+      - {eval_time: 23m, alertname: CartdOverloaded, exp_alerts: []}
+
   - name: a refund that stays owed fires once for all nodes, but one that is made after a few tries does not
     interval: 1m
     input_series:

@@ -229,7 +229,7 @@ func ServeFlagGroups() []FlagGroup {
 		}},
 		{"Limits", []string{
 			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes", "daily-payments",
-			"max-connections", "max-in-flight", "max-streams",
+			"max-connections", "max-in-flight", "max-queue-delay", "max-streams",
 		}},
 		{"Observability", []string{"log-requests", "otlp-endpoint"}},
 	}

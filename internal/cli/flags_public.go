@@ -39,7 +39,11 @@ type publicConfig struct {
 	shopPage             bool
 
 	maxInFlight, maxStreams, maxConnections int
+	maxQueueDelay                           time.Duration
 }
+
+// The range of --max-queue-delay. Below it, garbage collection would count as overload. Above it, requests time out.
+const minQueueDelay, maxQueueDelay = 10 * time.Millisecond, time.Second
 
 const (
 	tlsCertFlag   = status.CertificateFile
@@ -95,6 +99,8 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Public
 	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight,
 		"maximum concurrent requests; further requests get 503; four times as many may still be uploading")
+	f.DurationVar(&c.maxQueueDelay, "max-queue-delay", 0,
+		"while requests wait longer than this for a processor, refuse a share of them with 503, reads first; 50ms suits most shops; 0 disables")
 	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams; further streams get 503")
 	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections,
 		"maximum client connections; at the limit, a new connection replaces an idle one")
@@ -116,6 +122,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 		return fmt.Errorf("--%s is %d; it must be 1 to %d", rateBurstFlag, c.rateBurst, maxBurst)
 	case c.maxInFlight < 1:
 		return fmt.Errorf("--max-in-flight is %d; it must be at least 1", c.maxInFlight)
+	case c.maxQueueDelay != 0 && (c.maxQueueDelay < minQueueDelay || c.maxQueueDelay > maxQueueDelay):
+		return fmt.Errorf("--max-queue-delay is %v; it must be 0, or %v to %v", c.maxQueueDelay, minQueueDelay, maxQueueDelay)
 	case c.maxStreams < 1:
 		return fmt.Errorf("--max-streams is %d; it must be at least 1", c.maxStreams)
 	case c.maxConnections <= c.maxStreams:
@@ -215,6 +223,7 @@ func (c *config) publicListener() node.Public {
 	p := &c.public
 	return node.Public{
 		Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts,
+		MaxQueueDelay: p.maxQueueDelay,
 		ProxyProtocol: p.proxies.protocol, IdleTimeout: p.proxies.idleTimeout, NoShopPage: !p.shopPage,
 		BackOfficePage: p.backOfficePage,
 	}

@@ -18,6 +18,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/gossip"
+	"cartd/internal/engine/overload"
 	"cartd/internal/node/metrics"
 	"cartd/internal/node/reload"
 	"cartd/internal/node/tracing"
@@ -45,6 +46,7 @@ type Node struct {
 	pricing   pricing
 	sales     sales
 	payments  payments
+	shedder   *overload.Shedder // nil without a maximum queue delay
 
 	files         map[string]*reload.Watch // reloadable files, by flag name
 	apiKeys       atomic.Pointer[api.Keys]
@@ -130,6 +132,9 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	}
 	o.Payments = n.startPayments()
 	n.verifyTokens(&o)
+	if err := n.startShedding(&o); err != nil {
+		return nil, errors.Join(err, public.Close())
+	}
 	if n.region != nil {
 		o.Refused = n.refused.Load
 		n.servePeers(o)

@@ -102,7 +102,7 @@ const perNodeFlags = `listen data-dir bind platform-env admin-listen tls-cert tl
 	trusted-proxy trusted-hops client-ip-header proxy-protocol idle-timeout allow-http memory database-fsync-elsewhere audit-rate
 	join gossip-listen link-listen advertise-host zone drain-time flush-time join-wan advertise-wan-host quote-timeout
 	rate-limit rate-burst client-streams daily-carts daily-bytes daily-payments
-	max-connections max-in-flight max-streams log-requests otlp-endpoint`
+	max-connections max-in-flight max-queue-delay max-streams log-requests otlp-endpoint`
 
 func TestSettingsCoverEveryFlag(t *testing.T) {
 	reference, err := os.ReadFile("../../docs/configuration.md") // generated from the flags

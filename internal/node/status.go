@@ -26,6 +26,7 @@ func (n *Node) Status() *status.Document {
 	}
 	doc.Streams, doc.Customers, doc.Checkout = n.streams.Load(), n.customers.status(), n.checkoutStatus()
 	doc.Pricing = n.pricingStatus(doc)
+	doc.Overload = n.overloadStatus(doc)
 	doc.Pools = n.poolStatus(doc)
 	doc.AwaitingMigration = n.awaitingMigration()
 	doc.SharedAddress = n.sharedAddress.status(doc)

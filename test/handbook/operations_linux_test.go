@@ -50,6 +50,7 @@ var drills = []drill{
 		[]string{"CartdShopFailing", "CartdShopOverloaded", "CartdShopEndpointMissing", "CartdPaymentsOverdue"},
 	},
 	{"refunds", refundsFail, []string{"A refund fails", "A refund is withheld"}, []string{"CartdRefundFailing"}},
+	{"overload", nodeIsOverloaded, []string{"A node is overloaded"}, []string{"CartdOverloaded"}},
 	{"order-dropped", orderIsDropped, []string{"Webhooks are not delivered"}, nil},
 	{"refuses-all", databaseRejectsAllWrites, []string{"The database rejects writes or logins"}, nil},
 	{"refuses-carts", databaseRejectsCarts, []string{"The database rejects writes or logins"}, []string{"CartdCartsRefused"}},

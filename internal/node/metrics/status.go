@@ -90,6 +90,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreJournal, float64(s.Journal))
 		e.storeSpace(s)
 	}
+	e.overload(doc.Overload)
 	e.audit(doc.Audit)
 	e.customers(doc.Customers)
 	e.pricing(doc.Pricing)

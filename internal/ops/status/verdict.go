@@ -61,6 +61,7 @@ func (f *Finding) String() string {
 func Judge(doc *Document) []Finding {
 	var all findings
 	all.serving(doc)
+	all.overload(doc)
 	all.databases(doc)
 	all.lostZones(doc)
 	if doc.Store != nil && doc.Carts != nil {

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+	"time"
+
+	"cartd/internal/engine/overload"
+)
+
+// Shedder decides which requests an overloaded node refuses. It is for package node.
+type Shedder interface {
+	Admit(p overload.Priority, mayWait bool) bool
+}
+
+var errShed = &problem{kind: overloaded, detail: "the node is overloaded, so nothing was read or changed; retry later"}
+
+// shed returns middleware that responds with 503 to the requests that the shedder refuses. It must precede all other guards,
+// so that a refusal reads no body, verifies no JWT, and uses up no rate limit.
+func (s *Server) shed(shedder Shedder) MiddlewareFunc {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			x := exchangeOf(w)
+			mayWait := !s.observer.forwarded // the forwarding node would time out, and try other owners
+			x.shed = !shedder.Admit(endpointOf(r).priorityFor(&x.caller), mayWait)
+			if x.shed {
+				s.fail(w, r, errShed)
+				return
+			}
+			x.deferred = time.Since(x.began)
+			next.ServeHTTP(w, r)
+		})
+	}
+}
+
+// priorityFor returns the priority of the caller's requests to e.
+func (e *endpoint) priorityFor(c *caller) overload.Priority {
+	ofCheckout := strings.HasPrefix(e.pattern, checkoutRoute)
+	hasKey := c.hasKey() || c.dev
+	usual := overload.Write
+	switch {
+	case ofCheckout && hasKey:
+		return overload.Essential
+	case ofCheckout:
+		usual = overload.Opening
+	case e.method == http.MethodGet:
+		usual = overload.Read
+	}
+	return cmp.Or(e.priority, usual)
+}

@@ -1,0 +1,121 @@
+package api
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/engine/overload"
+)
+
+// shedBelow is a Shedder that refuses all requests below a priority, and records the latest request.
+type shedBelow struct {
+	limit, asked overload.Priority
+	mayWait      bool
+}
+
+func (s *shedBelow) Admit(p overload.Priority, mayWait bool) bool {
+	s.asked, s.mayWait = p, mayWait
+	return p >= s.limit
+}
+
+func (s *shedBelow) option(o *Options, _ *cart.Options) { o.Shedder = s }
+
+func TestOverloadPriorities(t *testing.T) {
+	const id = "AAAAAAAAAAAAAAAAAAAAAA"
+	const ofCart, ofCheckout = "/v1/carts/" + id, "/v1/checkouts/" + id
+	const read, write, opening, essential = overload.Read, overload.Write, overload.Opening, overload.Essential
+	keys, withKeys, _ := withAPIKeys(t, "storefront")
+	shedder := &shedBelow{limit: essential + 1}
+	s := open(t, withKeys, shedder.option)
+	for _, test := range []struct {
+		request          string
+		keyless, withKey overload.Priority
+	}{
+		{"GET " + ofCart, read, read},
+		{"HEAD " + ofCart, read, read},
+		{"GET " + ofCart + "/events", read, read},
+		{"POST " + ofCart + "/events/tickets", read, read},
+		{"GET /v1/availability", read, read},
+		{"GET /v1/checkouts", read, read},
+		{"POST /v1/carts", write, write},
+		{"POST " + ofCart + "/line-items", write, write},
+		{"POST " + ofCart + "/quote", write, write},
+		{"POST " + ofCart + "/checkout", opening, opening},
+		{"POST " + ofCheckout + "/pay", opening, essential},
+		{"GET " + ofCheckout, opening, essential},
+		{"POST " + ofCheckout + "/cancel", opening, essential},
+		{"POST " + ofCheckout + "/payments", opening, essential},
+		{"PATCH " + ofCheckout + "/payments/1", opening, essential},
+		{"POST " + ofCheckout + "/complete", opening, essential},
+		{"POST " + ofCheckout + "/settle", essential, essential},
+		{"GET /readyz", 0, 0},
+	} {
+		method, path, _ := strings.Cut(test.request, " ")
+		for credential, want := range map[string]overload.Priority{
+			"": test.keyless, "Bearer " + NewKey(): test.keyless, "Bearer " + keys[0]: test.withKey, "Shopper " + keys[0]: test.withKey,
+		} {
+			r := httptest.NewRequest(method, path, nil)
+			r.Header.Set("Authorization", credential)
+			shedder.asked = 0
+			s.handler.ServeHTTP(httptest.NewRecorder(), r)
+			if shedder.asked != want {
+				t.Errorf("%s with %.8q has priority %d, want %d", test.request, credential, shedder.asked, want)
+			}
+		}
+	}
+}
+
+func TestRefusalHasNoEffect(t *testing.T) {
+	const origin = "https://shop.example"
+	shedder := new(shedBelow)
+	lines, withLog := logging(LogFailures)
+	s := open(t, withLog, guarded(Guard{Origins: []string{origin}, Rate: 1, Burst: 3}), shedder.option)
+	c := s.create(`{"currency":"EUR"}`)
+	add := func() response {
+		return s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token, "Idempotency-Key", "once", "Origin", origin)
+	}
+
+	shedder.limit = overload.Opening
+	for range 10 { // more than the rate limit allows
+		a := add()
+		a.wantProblem(http.StatusServiceUnavailable, "overloaded", "")
+		readable := a.header.Get("Access-Control-Allow-Origin") == origin && strings.Contains(a.header.Get("Access-Control-Expose-Headers"), "Retry-After")
+		if !readable || a.header.Get("Retry-After") != "1" {
+			t.Fatalf("got the headers %v", a.header)
+		}
+	}
+	if lines.Len() > 0 {
+		t.Errorf("refusals were logged:\n%s", lines)
+	}
+
+	shedder.limit = 0
+	a := add().want(http.StatusOK)
+	if got := a.cart().TotalQuantity; got != 1 || a.header.Get("Idempotent-Replayed") != "" {
+		t.Errorf("got %d units and the headers %v", got, a.header)
+	}
+}
+
+func TestOwnersRefusalIsFinal(t *testing.T) {
+	shedder := new(shedBelow)
+	owner := open(t, shedder.option, func(o *Options, _ *cart.Options) { o.Relayed = func(*http.Request) bool { return false } })
+	c := owner.create(`{"currency":"EUR"}`)
+	first, second := &handlerOwner{Handler: owner.handler}, &handlerOwner{Handler: owner.handler}
+	lines, withLog := logging(LogFailures)
+	entry := open(t, withLog, func(o *Options, _ *cart.Options) { o.Forwarder = owners{first, second} })
+
+	shedder.limit = overload.Opening
+	entry.do("GET", c.path, "", "Cart-Token", c.token).wantProblem(http.StatusServiceUnavailable, "overloaded", "")
+	entry.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).wantProblem(http.StatusServiceUnavailable, "overloaded", "")
+	if len(first.seen) != 2 || len(second.seen) != 0 {
+		t.Errorf("the owners got %d and %d requests, want 2 and 0", len(first.seen), len(second.seen))
+	}
+	if shedder.mayWait {
+		t.Error("the owner may defer a forwarded request, although its sender would try other owners meanwhile")
+	}
+	if lines.Len() > 0 {
+		t.Errorf("refusals were logged:\n%s", lines)
+	}
+}

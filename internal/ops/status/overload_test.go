@@ -1,0 +1,28 @@
+package status
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOverloadIsANote(t *testing.T) {
+	now := time.Now()
+	refused := map[string]int64{"read": 70, "write": 50, "opening": 0}
+	for want, o := range map[string]*Overload{
+		"overloaded for 12s, and refuses 60% of reads, 50% of writes and 0% of openings": {
+			Overloaded: true, Since: now.Add(-12 * time.Second), LastRefusal: now, Shares: map[string]float64{"read": 0.6, "write": 0.5},
+		},
+		"ago; requests refused since startup: read 70, write 50": {LastRefusal: now.Add(-time.Minute), Refused: refused},
+	} {
+		got := Judge(&Document{Time: now, Overload: o})
+		if len(got) != 1 || got[0].Level != OK || !strings.Contains(got[0].Says, want) {
+			t.Errorf("got %+v, want a note with %q", got, want)
+		}
+	}
+	for _, o := range []*Overload{nil, {}, {LastRefusal: now.Add(-overloadShownFor), Refused: refused}} {
+		if got := Judge(&Document{Time: now, Overload: o}); len(got) > 0 {
+			t.Errorf("got %+v for %+v", got, o)
+		}
+	}
+}
