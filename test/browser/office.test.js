@@ -273,6 +273,20 @@ inBrowser('wrong keys, failed requests and a late sale are explained', desktop, 
   await expectText(alert, /The checkout is completed/);
 });
 
+inBrowser('staff see that cartd manages a payment', desktop, async (page) => {
+  const checkout = await startPayment(await fillCart({}), 'cs_managed');
+  await awaitExpiry(checkout);
+  const { body } = await backEnd('GET', `/v1/checkouts/${checkout}`);
+  await backEnd('POST', `/v1/checkouts/${checkout}/payments/1/fail`); // Other tests count the pending payments.
+  await page.route(`**/v1/checkouts/${checkout}`, (route) => route.fulfill({ json: { ...body, payment: { ...body.payment, managed: true } } }));
+
+  await signIn(page, keys.support, `#checkout/${checkout}`);
+  await expectText(region(page, 'Payments'), /1 \(managed\) cs_managed/);
+  await click(page, 'Resolve');
+  await page.getByLabel('It succeeded').check();
+  await expectText(page.getByRole('dialog'), /keeps trying to cancel it.*payment endpoint reports the payment/);
+});
+
 inBrowser('staff watch a limited product sell out, and find the payment that holds it', desktop, async (page) => {
   const sku = '<b>SHOE';
   const row = page.getByRole('row', { name: sku });

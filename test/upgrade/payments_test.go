@@ -21,7 +21,8 @@ func TestUpgradePaymentRoutes(t *testing.T) {
 	r.install(0, currentProgram(t))
 	r.awaitOutdated(1, 2)
 	upgraded := r.processes()[0]
-	cart := "/v1/carts/" + upgraded.Insist("POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"SAMPLE-MUG"}]}`).Cart.ID
+	const mug = `{"currency":"EUR","line_items":[{"sku":"SAMPLE-MUG"}]}`
+	cart := "/v1/carts/" + harness.Expect(t, http.StatusCreated, upgraded, "POST", "/v1/carts", mug).Cart.ID
 	var checkout string
 	harness.Await(t, "a checkout opens", func() bool {
 		checkout = upgraded.OfferAll(cart).Header.Get("Location")
