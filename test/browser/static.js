@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHmac, randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { before } from 'node:test';
 import { eventually, server } from './harness.js';
 
@@ -89,4 +89,29 @@ export async function goToBank(page, total) {
 export async function payAtBank(page) {
   await button(page, 'Pay').click();
   await page.getByRole('heading', { name: 'Thank you' }).waitFor();
+}
+
+export const add = (page, title) => button(page.getByRole('article').filter({ hasText: title }), 'Add to cart').click();
+
+export const paymentsOf = ({ checkout_id }) => query(`SELECT status, amount FROM payments WHERE checkout_id = '${checkout_id}' ORDER BY attempt`);
+
+export const secret = (name) => new RegExp(`^${name}='?([^'\n]+)`, 'm').exec(readFileSync(`${shopDir}/data/backend.env`, 'utf8'))[1];
+
+/** Sends a webhook as cartd would have `age` seconds ago, and returns the status. */
+export async function sendWebhook(event, { age = 0, key = secret('CARTD_WEBHOOK_SECRET').replace('whsec_', '') } = {}) {
+  const body = JSON.stringify(event);
+  const timestamp = Math.floor(Date.now() / 1000) - age;
+  const signature = createHmac('sha256', Buffer.from(key, 'base64')).update(`1.${timestamp}.${body}`).digest('base64');
+  const headers = { 'webhook-id': '1', 'webhook-timestamp': timestamp, 'webhook-signature': `v1,old v1,${signature}` };
+  return (await fetch(`${server}/cartd/webhook`, { method: 'POST', headers, body })).status;
+}
+
+/** Fills a cart with one product, up to the payment button. */
+export async function prepare(page, title, email, total) {
+  await page.goto(server);
+  await add(page, title);
+  await button(page, 'Check out').click();
+  await fillDetails(page, email);
+  await acceptTerms(page);
+  await expectTotal(page, total);
 }

@@ -1,167 +1,79 @@
 // Buys from examples/static, under its strict content security policy.
 import assert from 'node:assert/strict';
-import { createHmac } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { orderInGerman } from './german.js';
 import { checkAccessibility, eventually, inBrowser, server } from './harness.js';
 import { expectText } from './shop.js';
-import { acceptTerms, button, cartOf, desktop, expectCount, expectTotal, field, fillDetails, goToBank, node, orderOf, panel, payAtBank, phone, query, shopDir } from './static.js';
+import {
+  acceptTerms, button, cartOf, desktop, expectInView, expectTotal, node, orderOf, panel, payAtBank, paymentsOf, prepare, query, secret, sendWebhook,
+  smallPhone,
+} from './static.js';
 
-const add = (page, title) => button(page.getByRole('article').filter({ hasText: title }), 'Add to cart').click();
-
-const paymentsOf = ({ checkout_id }) => query(`SELECT status, amount FROM payments WHERE checkout_id = '${checkout_id}' ORDER BY attempt`);
-
-const secret = (name) => new RegExp(`^${name}='?([^'\n]+)`, 'm').exec(readFileSync(`${shopDir}/data/backend.env`, 'utf8'))[1];
-
-/** Sends a webhook as cartd would have `age` seconds ago, and returns the status. */
-async function sendWebhook(event, { age = 0, key = secret('CARTD_WEBHOOK_SECRET').replace('whsec_', '') } = {}) {
-  const body = JSON.stringify(event);
-  const timestamp = Math.floor(Date.now() / 1000) - age;
-  const signature = createHmac('sha256', Buffer.from(key, 'base64')).update(`1.${timestamp}.${body}`).digest('base64');
-  const headers = { 'webhook-id': '1', 'webhook-timestamp': timestamp, 'webhook-signature': `v1,old v1,${signature}` };
-  return (await fetch(`${server}/cartd/webhook`, { method: 'POST', headers, body })).status;
+/** Presses the payment button, and returns the checkout's id. */
+async function goToBank(page, total) {
+  await acceptTerms(page);
+  const [request] = await Promise.all([page.waitForRequest(`${node}/v1/checkouts/*/pay`), button(page, 'Continue to payment').click()]);
+  await page.getByText(`Pay ${total} to`).waitFor();
+  return { checkout_id: request.url().split('/').at(-2) };
 }
 
-/** Fills a cart with one product, up to the payment button. */
-async function prepare(page, title, email, total) {
-  await page.goto(server);
-  await add(page, title);
-  await button(page, 'Check out').click();
-  await fillDetails(page, email);
-  await acceptTerms(page);
-  await expectTotal(page, total);
+for (const [name, device] of Object.entries({ desktop, phone: smallPhone })) {
+  inBrowser(`on a ${name}, a guest is declined, and pays`, device, async (page) => {
+    const email = `${name}@shop.example`;
+    await prepare(page, 'Stoneware mug', email, '€18.90');
+    await checkAccessibility(page, `purchase-${name}-1-details`);
+    await goToBank(page, '€18.90');
+    await checkAccessibility(page, `purchase-${name}-2-bank`);
+    await button(page, 'Decline').click();
+    await expectTotal(page, '€18.90');
+    await expectInView(panel(page).getByRole('alert'));
+    await checkAccessibility(page, `purchase-${name}-3-declined`);
+
+    const checkout = await goToBank(page, '€18.90');
+    await payAtBank(page);
+    const order = await orderOf(email);
+    await expectText(page.locator('[part=order-number]'), new RegExp(`\\b${order.order_id}\\b`));
+    await checkAccessibility(page, `purchase-${name}-4-thanks`);
+    assert.deepEqual(paymentsOf(checkout), ['declined|1890', 'paid|1890']);
+    // The next person at this browser must not get the cart with the address.
+    await page.goto(server);
+    await eventually(async () => assert.equal((await cartOf(page)).id, undefined));
+
+    assert.equal(await sendWebhook({ type: 'checkout.completed', data: order }), 200);
+    await orderOf(email);
+  });
 }
 
-inBrowser('a guest shops offline, is declined, and pays', { ...desktop, expected: /ERR_INTERNET_DISCONNECTED/ }, async (page) => {
-  const urls = [];
-  page.on('request', (request) => urls.push(request.url()));
-  await page.goto('/');
-  await expectCount(page, 0);
-  await checkAccessibility(page, 'static-home');
-  await button(page, 'Items in your cart: 0').click();
-  await page.getByText('Your cart is empty.').waitFor();
-  await checkAccessibility(page, 'static-empty');
-  assert.deepEqual(urls.filter((url) => url.startsWith(node) && !url.includes('/v1/availability?')), [`${node}/cartd.js`], 'looking must create no cart');
-  await button(page, 'Continue shopping').click();
+inBrowser('a customer orders in German', { ...smallPhone, expected: /\b410\b.*\/v1\/carts\// }, (page) => orderInGerman(page));
 
-  await page.getByRole('combobox', { name: 'Size' }).selectOption('Large');
-  await add(page, 'Stoneware mug');
-  await expectTotal(page, '€14.00');
-  await button(page, 'Close').click();
-
-  await page.context().setOffline(true);
-  await page.getByRole('spinbutton', { name: 'Packs' }).fill('3');
-  await page.keyboard.press('Enter');
-  await expectText(panel(page), /Sencha, 100 g €9\.50 each €28\.50 .*We cannot reach the shop.* Subtotal €42\.50 Total …/);
-  await checkAccessibility(page, 'static-offline');
-  await page.context().setOffline(false);
-  await expectText(panel(page), /Regular price €9\.50 €8\.00 each €24\.00 .*Subtotal €38\.00 Estimated total €38\.00/);
-
-  await field(page, 'Discount code').fill('WELCOME10');
-  await button(page, 'Apply').click();
-  await expectTotal(page, '€34.20');
-  await checkAccessibility(page, 'static-drawer');
-  await button(page, 'Check out').click();
-  await fillDetails(page, 'ada@shop.example');
-  await acceptTerms(page);
-  await expectTotal(page, '€39.10');
-  await checkAccessibility(page, 'static-details');
-
-  // The click on the button is what saves this field.
-  await field(page, 'Apartment or floor (optional)').fill('Third floor');
-  await button(page, 'Continue to payment').click();
-  await button(page, 'Decline').click();
-  await page.getByRole('heading', { name: 'Your payment was declined' }).waitFor();
-  await page.getByRole('link', { name: 'Back to your cart' }).click();
-  await expectTotal(page, '€39.10');
-  await checkAccessibility(page, 'static-inline');
-  const posted = await goToBank(page, '€39.10');
-  await payAtBank(page);
-  // The next person at this browser must not get the cart with the address.
-  await eventually(async () => assert.equal((await cartOf(page)).id, undefined));
-
-  const order = await orderOf('ada@shop.example');
-  const lines = order.line_items.map((line) => [line.sku, line.options, line.quantity, line.unit_price.amount]);
-  assert.deepEqual(lines, [['MUG', { size: 'Large' }, 1, 1400], ['SENCHA', {}, 3, 800]]);
-  assert.equal(order.shipping_address.line2, 'Third floor');
-  assert.deepEqual(paymentsOf(posted), ['declined|3910', 'paid|3910']);
-  assert.deepEqual(Object.keys(posted), ['checkout_id', 'cart_token', 'terms']);
-  assert.deepEqual(urls.filter((url) => url.includes(posted.cart_token)), []);
-
-  const again = await page.request.post('/pay', { form: posted, headers: { Origin: server } });
-  assert.equal(again.url(), `${server}/thanks.html`);
-  assert.equal(await sendWebhook({ type: 'checkout.completed', data: order }), 200);
-  await orderOf('ada@shop.example');
-});
-
-inBrowser('on a phone, a shopper learns what is sold out, and buys the rest', { ...phone, expected: /\b(409|422)\b/ }, async (page) => {
-  await page.route('**/v1/availability?*', (route) => route.fulfill({ json: { items: [] } })); // The buttons give no warning.
-  await prepare(page, 'Studio teapot', 'late@shop.example', '€68.00');
-  await checkAccessibility(page, 'static-phone-details');
-  const rival = await page.context().browser().newPage(desktop);
-  await prepare(rival, 'Studio teapot', 'early@shop.example', '€68.00');
-  await goToBank(rival, '€68.00');
-  await payAtBank(rival);
-  await rival.close();
-
-  await button(page, 'Continue to payment').click();
-  await expectText(panel(page).getByRole('alert'), /^Studio teapot: Sorry, that is sold out/);
-  await button(page, 'Close').click();
-  await add(page, 'Pouring kettle');
-  await expectText(panel(page).getByRole('alert'), /^Sorry, that is sold out/);
-  await button(page, 'Close').click();
-
-  await add(page, 'Stoneware mug');
-  await expectTotal(page, '€82.00');
-  await expectText(page.getByRole('listitem').filter({ hasText: 'Studio teapot' }), /sold out/);
-  await checkAccessibility(page, 'static-phone-sold-out');
-  await button(page, 'Remove Studio teapot').click();
-  await expectTotal(page, '€18.90');
-  assert.doesNotMatch(await panel(page).innerText(), /sold out/);
-
-  await page.goto('/cart.html');
-  await expectTotal(page, '€18.90');
-  await checkAccessibility(page, 'static-phone-inline');
-  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+inBrowser('a shopper who pays and never returns gets the order', desktop, async (page) => {
+  await prepare(page, 'Stoneware mug', 'gone@shop.example', '€18.90');
   await goToBank(page, '€18.90');
-  await payAtBank(page);
-  assert.equal((await orderOf('late@shop.example')).total.amount, 1890);
+  await page.request.post(page.url(), { form: { pay: 'yes' }, maxRedirects: 0 });
+  await orderOf('gone@shop.example');
 });
 
-inBrowser('the back end checks its callers, and ends payments that cannot buy anything', desktop, async (page) => {
+inBrowser('a payment is canceled if the cart changes, and refunded if it buys nothing', desktop, async (page) => {
   await prepare(page, 'Stoneware mug', 'undecided@shop.example', '€18.90');
   const first = await goToBank(page, '€18.90');
-  const stranger = await (await page.request.post(`${node}/v1/carts`, { data: { currency: 'EUR' } })).json();
-  for (const [Origin, changes] of [
-    ['https://other.example', {}],
-    [server, { cart_token: stranger.token }],
-    [server, { cart_token: '' }],
-    [server, { checkout_id: 'not an id' }],
-  ]) {
-    const response = await page.request.post('/pay', { form: { ...first, ...changes }, headers: { Origin } });
-    assert.equal(response.status(), 403, JSON.stringify([Origin, changes]));
-  }
-  for (const [site, status] of [['same-origin', 200], ['cross-site', 403]]) {
-    assert.equal((await page.request.post('/pay', { form: first, headers: { Origin: 'null', 'Sec-Fetch-Site': site } })).status(), status);
-  }
-  assert.equal((await page.request.post('/cartd/quote', { data: {} })).status(), 403);
-
   await page.goto('/cart.html');
   await button(page, 'Increase quantity of Stoneware mug, Small').click();
   await expectTotal(page, '€32.90');
   const second = await goToBank(page, '€32.90');
   assert.deepEqual(paymentsOf(first), ['canceled|1890']);
 
-  const expired = { type: 'checkout.expired', data: { id: second.checkout_id } };
-  assert.equal(await sendWebhook(expired, { key: 'AAAA' }), 403);
-  assert.equal(await sendWebhook(expired, { age: 3600 }), 403);
-  assert.equal(await sendWebhook(expired), 200);
-  await button(page, 'Pay').click();
-  await page.getByRole('link', { name: 'Back to your cart' }).click();
-  await expectTotal(page, '€32.90');
+  // The bank takes its time, and staff cancel the checkout meanwhile.
+  const setStatus = (status) => query(`UPDATE payments SET status = '${status}' WHERE checkout_id = '${second.checkout_id}'`);
+  const asShop = (step) => page.request.post(`${node}/v1/checkouts/${second.checkout_id}/${step}`, { headers: { Authorization: `Bearer ${secret('CARTD_API_KEY')}` } });
+  setStatus('processing');
+  await asShop('cancel');
+  setStatus('paid');
+  await asShop('settle');
+  assert.deepEqual(paymentsOf(second), ['refunded|3290']);
+});
 
-  await goToBank(page, '€32.90');
-  await page.request.post(`${node}/v1/checkouts/${second.checkout_id}/cancel`, { headers: { Authorization: `Bearer ${secret('CARTD_API_KEY')}` } });
-  await button(page, 'Pay').click();
-  await page.getByRole('heading', { name: 'Your payment was refunded' }).waitFor();
-  assert.deepEqual(paymentsOf(second), ['canceled|3290', 'refunded|3290']);
+inBrowser('the back end checks its callers', desktop, async (page) => {
+  for (const path of ['/cartd/payment', '/cartd/quote']) assert.equal((await page.request.post(path, { data: { action: 'check' } })).status(), 403);
+  assert.equal(await sendWebhook({ type: 'checkout.opened' }, { key: 'AAAA' }), 403);
+  assert.equal(await sendWebhook({ type: 'checkout.opened' }, { age: 3600 }), 403);
+  assert.equal((await page.request.post('/login', { form: { customer: 'ada' }, headers: { Origin: 'https://other.example' } })).status(), 403);
 });

@@ -13,15 +13,37 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestStaticShop starts examples/static with its own script, and tests that shop and the custom elements.
+// ownPayments is the directory of the files that make examples/static run its own payment attempts.
+const ownPayments = "testdata/own-payments"
+
+// TestStaticShop tests examples/static, which has a payment endpoint.
 func TestStaticShop(t *testing.T) {
+	runStaticShop(t, nil, nil, "static", "firefox")
+}
+
+// TestStaticShopWithOwnPayments tests the custom elements, and a back end that takes the checkout from checkout-url.
+func TestStaticShopWithOwnPayments(t *testing.T) {
+	changes := []string{
+		" pay countries=", ` checkout-url="/pay" countries=`,
+		"--payment-url $shop/cartd/payment ", "",
+		"python3 backend/server.py", "python3 backend/own_server.py",
+	}
+	runStaticShop(t, []string{ownPayments}, changes, "own-payments", "elements", "availability", "cart", "checkout", "identity", "firefox")
+}
+
+// runStaticShop starts a copy of examples/static with its own script, and runs the files <suite>.test.js. The copy also has
+// the files in overlays. changes alternates texts and their replacements.
+func runStaticShop(t *testing.T, overlays, changes []string, suites ...string) {
 	cartd, _ := harness.Build(t)
 	chromium := findChromium(t)
 	firefox := testutil.Tool(t, "firefox-esr")
 	testutil.Tool(t, "python3")
 	testutil.Tool(t, "sqlite3")
-	shop, node := harness.FreeAddress(t), harness.FreeAddress(t)
-	dir := copyExample(t, strings.NewReplacer("127.0.0.1:8000", shop, "127.0.0.1:8080", node))
+	shop, node, dir := harness.FreeAddress(t), harness.FreeAddress(t), t.TempDir()
+	replacer := strings.NewReplacer(append([]string{"127.0.0.1:8000", shop, "127.0.0.1:8080", node}, changes...)...)
+	for _, source := range append([]string{testutil.Path("examples", "static")}, overlays...) {
+		copyFiles(t, os.DirFS(source), dir, replacer)
+	}
 	addHoney(t, filepath.Join(dir, "products.csv"))
 
 	t.Setenv("PATH", filepath.Dir(cartd)+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -33,7 +55,7 @@ func TestStaticShop(t *testing.T) {
 	t.Setenv("CARTD_QUOTE_TIMEOUT", "10s")
 	start(t, "bash", filepath.Join(dir, "start"))
 
-	for _, name := range []string{"static", "elements", "availability", "cart", "checkout", "identity", "firefox"} {
+	for _, name := range suites {
 		t.Run(name, func(t *testing.T) {
 			runTests(t, name, "CARTD_URL=http://"+shop, "NODE_URL=http://"+node, "SHOP_DIR="+dir, "CHROMIUM="+chromium, "FIREFOX="+firefox)
 		})
@@ -50,10 +72,9 @@ func addHoney(t *testing.T, path string) {
 	harness.NoError(t, os.WriteFile(path, []byte(products), 0o600))
 }
 
-// copyExample returns a copy of examples/static with other addresses, and without the files of earlier runs.
-func copyExample(t *testing.T, addresses *strings.Replacer) string {
+// copyFiles copies a shop's files to dir with changes, and without the files of earlier runs.
+func copyFiles(t *testing.T, source fs.FS, dir string, changes *strings.Replacer) {
 	t.Helper()
-	source, dir := os.DirFS(testutil.Path("examples", "static")), t.TempDir()
 	err := fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -67,10 +88,9 @@ func copyExample(t *testing.T, addresses *strings.Replacer) string {
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(filepath.Join(dir, name), []byte(addresses.Replace(string(text))), 0o600)
+		return os.WriteFile(filepath.Join(dir, name), []byte(changes.Replace(string(text))), 0o600)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return dir
 }

@@ -7,13 +7,13 @@ from database import query
 
 
 def number_of(checkout_id: str) -> str:
-    """Reserves the checkout's order number. It must not change, because a checkout is completed more than once."""
+    """Reserves the checkout's order number. It must not change, because cartd can ask more than once."""
     query("INSERT OR IGNORE INTO order_numbers VALUES (NULL, ?)", checkout_id)
     return str(query("SELECT number FROM order_numbers WHERE checkout_id = ?", checkout_id)[0])
 
 
 def record_terms(checkout_id: str, version: str) -> None:
-    """Stores the version of the terms that the shopper accepted. cartd never sees a shop's own fields."""
+    """Stores the version of the terms that the shopper accepted. cartd does not store a shop's own fields."""
     query("INSERT OR REPLACE INTO accepted_terms VALUES (?, ?)", checkout_id, version)
 
 

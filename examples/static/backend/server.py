@@ -25,10 +25,6 @@ POLICY = (
     f"default-src 'self'; script-src {cartd.URL}/cartd.js; connect-src {cartd.URL}; form-action 'self'; "
     "base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types lit-html"
 )
-REASONS = {
-    "hold-unavailable": "An item has just sold out.",
-    "payment-pending": "An earlier payment is still in progress.",
-}
 RELOAD = "Reload this page in a moment. You will not be charged twice."
 TO_CART = '<a href="/cart.html">Back to your cart</a>'
 BANK_FORM = '<form method="post"><button name="pay" value="yes">Pay</button><button>Decline</button></form>'
@@ -38,12 +34,12 @@ class Handler(SimpleHTTPRequestHandler):
     timeout = 60
 
     def do_GET(self) -> None:
-        routes = {"/return": self.returned, "/bank": self.bank_page, "/language": self.choose_language}
+        routes = {"/bank": self.bank_page, "/language": self.choose_language}
         self.route(routes, self.public_file)
 
     def do_POST(self) -> None:
         routes = {
-            "/pay": self.pay,
+            "/cartd/payment": self.payment,
             "/cartd/quote": self.quote,
             "/cartd/webhook": self.webhook,
             "/bank": self.bank_form,
@@ -69,36 +65,16 @@ class Handler(SimpleHTTPRequestHandler):
         self.check_origin()
         self.redirect("/", customer=form.get("customer", "").strip())
 
-    def pay(self) -> None:
-        form = self.form()
-        self.check_origin()
-        checkout = cartd.read_as_shopper(form)
-        if "terms" in form:
-            orders.record_terms(checkout["id"], form["terms"])
-        try:
-            payment = payments.start(checkout)
-        except cartd.Rejected as error:
-            reason = REASONS.get(error.type, "This checkout has ended, or you have already paid.")
-            self.page(409, "We did not start this payment", reason)
-            return
-        self.redirect(payment.url if payment else "/thanks.html")
-
-    def returned(self) -> None:
-        payment = payments.resume(self.payment_id())
-        if payment.status == "paid":
-            self.redirect("/thanks.html")
-        elif payment.status == "open":
-            self.redirect(payment.url)
-        elif payment.status == "processing":
-            self.page(200, "Your payment is in progress", RELOAD)
-        else:
-            self.page(200, f"Your payment was {payment.status}", "It has cost you nothing, and you can try again.")
+    def payment(self) -> None:
+        self.respond(200, "application/json", json.dumps(payments.handle(self.signed())))
 
     def quote(self) -> None:
         self.respond(200, "application/json", json.dumps(pricing.quote(self.signed()["cart"])))
 
     def webhook(self) -> None:
-        payments.handle_event(self.signed())
+        event = self.signed()
+        if event["type"] == "checkout.completed":
+            orders.save(event["data"])
         self.respond(200, "text/plain", "")
 
     def bank_page(self) -> None:
@@ -111,8 +87,9 @@ class Handler(SimpleHTTPRequestHandler):
 
     def bank_form(self) -> None:
         provider.finish(self.payment_id(), "paid" if "pay" in self.form() else "declined")
-        payment = payments.settle(self.payment_id())  # With a real provider, do this in its webhook.
-        self.redirect(f"/return?payment={payment.id}")
+        checkout_id = provider.retrieve(self.payment_id()).checkout_id
+        cartd.settle(checkout_id)  # With a real provider, do this in its webhook.
+        self.redirect(f"/cart.html?cartd_checkout={checkout_id}")
 
     def route(self, routes: dict[str, Callable[[], None]], fallback: Callable[[], None]) -> None:
         try:
@@ -137,7 +114,7 @@ class Handler(SimpleHTTPRequestHandler):
         return cartd.verify({name.lower(): value for name, value in self.headers.items()}, self.body())
 
     def check_origin(self) -> None:
-        """Rejects forms from other sites, which could make their visitors pay for a checkout of their own."""
+        """Rejects forms from other sites, which could log their visitors in to another account."""
         site = self.headers["Sec-Fetch-Site"]
         own = site == "same-origin" if site else self.headers["Origin"] == ORIGIN
         if not own:
@@ -185,8 +162,12 @@ class Server(ThreadingHTTPServer):
     request_queue_size = 128  # One page load overflows the default of 5.
 
 
-if __name__ == "__main__":
+def serve(handler: type[Handler]) -> None:
     database.create_tables()
-    server = Server(("127.0.0.1", urlsplit(ORIGIN).port or 80), partial(Handler, directory=HERE.parent / "public"))
+    server = Server(("127.0.0.1", urlsplit(ORIGIN).port or 80), partial(handler, directory=HERE.parent / "public"))
     print(f"The shop is at {ORIGIN}", flush=True)
     server.serve_forever()
+
+
+if __name__ == "__main__":
+    serve(Handler)
