@@ -35,7 +35,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni postgres-18 mutation \
-	fuzz-smoke endure-short example-check deploy-check peers-check build module-check package-check
+	fuzz-smoke endure-short example-check guide-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
@@ -88,7 +88,7 @@ e2e-short: ## run every scenario of the end-to-end tier, with the default tier's
 
 e2e-smoke: ## kill nodes and their database under load, and place an order in a browser (Linux, root, PostgreSQL, Chromium)
 	@$(MAKE) --no-print-directory chaos NEMESIS=kill,database-killed DURATION=4s LIGHT=1
-	@$(E2E) ./test/browser -run '^TestStaticShop$$/^(static|cart)$$'
+	@$(E2E) ./test/browser -run '^TestStaticShop/^(static|cart)$$'
 
 .PHONY: launch
 launch: ## send 5,000 shoppers after 50 units in two regions with cartload launch
@@ -148,8 +148,10 @@ client-check: clients/js/node_modules/.package-lock.json ## check the JavaScript
 openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
 	@node .ci/openapi/check.js api/openapi.yaml
 
-python-check: ## lint and type-check the back end of examples/static (Ruff, mypy)
-	@cd examples/static && PATH="$$TOOLS/bin:$$PATH" && ruff check --no-cache && ruff format --no-cache --diff && mypy --cache-dir=/dev/null
+python-check: ## lint and type-check the examples and fixtures in Python (Ruff, mypy)
+	@PATH="$$TOOLS/bin:$$PATH"; for dir in examples/static examples/stripe test/browser/testdata/own-payments; do \
+		(cd $$dir && ruff check --no-cache && ruff format --no-cache --diff && mypy --cache-dir=/dev/null) || exit 1; \
+	done
 
 workflow-check: ## check the GitHub Actions workflow (actionlint)
 	@PATH="$$PATH:$$TOOLS/bin" actionlint .github/workflows/*.yml
@@ -260,6 +262,9 @@ peers-check: ## test the benchmarks' baseline services, and count the calls to t
 
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/example -v -example.only '$(ONLY)'
+
+guide-check: ## build the Django shop of docs/first-shop.md, and buy with its test bank and a fake of Stripe (Django, Stripe's library)
+	@$(RELEASE) ./test/guide
 
 deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy

@@ -1,0 +1,196 @@
+//go:build release && unix
+
+package guide
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/api"
+	"cartd/test/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// A project is the folder and the shell of a reader who follows the page.
+type project struct {
+	t      *testing.T
+	dir    string
+	url    string // of Django
+	node   *harness.Process
+	blocks []block // those that have not been followed yet, with this project's addresses
+
+	commands io.Writer
+	results  *os.File // the shell writes a line for each block: "ok", or the command that failed
+}
+
+// newProject starts a shell in an empty folder. python has Django and the other libraries.
+func newProject(t *testing.T, python string) *project {
+	t.Helper()
+	shop, node := harness.FreeAddress(t), harness.FreeAddress(t)
+	p := &project{t: t, dir: t.TempDir(), url: "http://" + shop, node: &harness.Process{T: t, API: "http://" + node}}
+	addresses := strings.NewReplacer("127.0.0.1:8000", shop, "127.0.0.1:8080", node)
+	for _, b := range readBlocks(t) {
+		p.blocks = append(p.blocks, block{b.file, addresses.Replace(b.text)})
+	}
+
+	cartd, _ := harness.Build(t)
+	bin := t.TempDir()
+	harness.NoError(t, os.Symlink(cartd, filepath.Join(bin, "cartd")))
+	harness.NoError(t, os.Symlink(python, filepath.Join(bin, "python3")))
+	// The longer timeouts are for a machine that other tests are loading.
+	p.startShell("PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "CARTD_ADMIN_LISTEN=127.0.0.1:0",
+		"CARTD_QUOTE_TIMEOUT=10s", "CARTD_LEDGER_TIMEOUT=10s", "CARTD_RATE_LIMIT=0")
+	return p
+}
+
+func (p *project) startShell(env ...string) {
+	t := p.t
+	t.Helper()
+	results, resultsWriter, err := os.Pipe()
+	harness.NoError(t, err)
+	log, err := os.Create(filepath.Join(p.dir, "shell.log"))
+	harness.NoError(t, err)
+	defer log.Close()
+	defer resultsWriter.Close()
+
+	shell := exec.Command("bash")
+	shell.Dir, shell.Env = p.dir, append(harness.Environment(), env...)
+	shell.Stdout, shell.Stderr, shell.ExtraFiles = log, log, []*os.File{resultsWriter}
+	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.results = results
+	p.commands, err = shell.StdinPipe()
+	harness.NoError(t, err)
+	harness.NoError(t, shell.Start())
+	t.Cleanup(func() {
+		harness.NoError(t, syscall.Kill(-shell.Process.Pid, syscall.SIGKILL))
+		_ = shell.Wait() // it reports the signal
+		harness.NoError(t, results.Close())
+		if t.Failed() {
+			p.printLogs()
+		}
+	})
+	_, err = fmt.Fprintln(p.commands, `trap 'echo "failed: $BASH_COMMAND" >&3' ERR`)
+	harness.NoError(t, err)
+}
+
+func (p *project) printLogs() {
+	for _, name := range []string{"shell.log", "django.log", "cartd.log"} {
+		text, _ := os.ReadFile(filepath.Join(p.dir, name)) // it may not have been written yet
+		p.t.Logf("%s:\n%s", name, text)
+	}
+}
+
+// run runs commands in the shell, and requires each to succeed.
+func (p *project) run(commands string) {
+	p.t.Helper()
+	_, err := fmt.Fprintf(p.commands, "{\n%s\n} </dev/null; echo ok >&3\n", commands)
+	harness.NoError(p.t, err)
+	harness.NoError(p.t, p.results.SetReadDeadline(time.Now().Add(3*time.Minute)))
+	result, err := bufio.NewReader(p.results).ReadString('\n')
+	if result != "ok\n" {
+		p.t.Fatalf("got %q and error %v from:\n%s", result, err, commands)
+	}
+}
+
+func (p *project) write(name, text string) {
+	p.t.Helper()
+	harness.NoError(p.t, os.WriteFile(filepath.Join(p.dir, name), []byte(text), 0o600))
+}
+
+func (p *project) read(name string) string {
+	p.t.Helper()
+	text, err := os.ReadFile(filepath.Join(p.dir, name))
+	harness.NoError(p.t, err)
+	return string(text)
+}
+
+// followThrough follows the next blocks, up to and including the one that contains text.
+func (p *project) followThrough(text string) (last block) {
+	p.t.Helper()
+	for !strings.Contains(last.text, text) {
+		if len(p.blocks) == 0 {
+			p.t.Fatalf("%s has no further block with %q", pagePath, text)
+		}
+		last, p.blocks = p.blocks[0], p.blocks[1:]
+		if last.file == "" {
+			p.run(last.text)
+		} else {
+			p.write(last.file, last.text)
+		}
+	}
+	return last
+}
+
+// start follows the page until both servers run. It returns the command that started Django.
+func (p *project) start() (runserver string) {
+	p.t.Helper()
+	b := p.followThrough("runserver")
+	p.awaitServers()
+	return regexp.MustCompile(`(?m)^.* runserver .*`).FindString(b.text)
+}
+
+func (p *project) awaitServers() {
+	p.t.Helper()
+	for _, url := range []string{p.url, p.node.API + "/readyz"} {
+		harness.Await(p.t, url+" responds", func() bool { return responds(url) })
+	}
+}
+
+func responds(url string) bool {
+	response, err := http.Get(url)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}
+
+// secret returns a variable of backend.env.
+func (p *project) secret(name string) string {
+	return regexp.MustCompile(`(?m)^` + name + `=(.*)`).FindStringSubmatch(p.read("cartd-setup/backend.env"))[1]
+}
+
+// orders returns the details of the orders that the webhook has delivered, by their number.
+func (p *project) orders() map[string]api.Checkout {
+	p.t.Helper()
+	p.run("bash manage.sh dumpdata shop > orders.out")
+	var rows []struct {
+		PK     json.Number
+		Fields struct{ Details *api.Checkout }
+	}
+	harness.NoError(p.t, json.Unmarshal([]byte(p.read("orders.out")), &rows))
+	orders := make(map[string]api.Checkout)
+	for _, row := range rows {
+		if row.Fields.Details != nil {
+			orders[row.PK.String()] = *row.Fields.Details
+		}
+	}
+	return orders
+}
+
+// awaitOrder waits until Django has the order of a checkout, under the number that the checkout was completed with.
+func (p *project) awaitOrder(id string) (order api.Checkout) {
+	p.t.Helper()
+	harness.Eventually(p.t, func() error {
+		for number, details := range p.orders() {
+			if details.ID == id && details.OrderID != nil && *details.OrderID == number {
+				order = details
+				return nil
+			}
+		}
+		return fmt.Errorf("no order has the checkout %s and its number", id)
+	})
+	return order
+}
