@@ -334,7 +334,7 @@ bench-outage: ## measure adds in three regions while one has no database, in ROU
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkOutage$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) \
 		$(if $(CARTD),-bench.cartd $(abspath $(CARTD)))
 
-bench-overload: ## measure nodes with --max-queue-delay at 1.5 times their capacity, in ROUNDS rounds; ONLY=one,three,calm,cost; PICTURE= names an SVG file to write (Linux, PostgreSQL)
+bench-overload: ## measure nodes with --max-queue-delay at 1.5 times their capacity, in ROUNDS rounds; ONLY=cartload,one,three,calm,cost; PICTURE= names an SVG file to write (Linux, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkOverload$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) \
 		$(if $(PICTURE),-bench.picture $(abspath $(PICTURE)))
 

@@ -38,6 +38,7 @@ func BenchmarkOverload(b *testing.B) {
 			}
 		})
 	}
+	rounds("cartload", res.measureWithCartload)
 	rounds("one", func(b *testing.B) {
 		capacity := startCrowded(b, startOnSQLite).capacity()
 		without := startCrowded(b, startOnSQLite).overload(capacity)
