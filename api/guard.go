@@ -105,7 +105,7 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 // have their own count, so that a slow shop does not take the slots of plain reads and writes.
 func (s *Server) limitHandling(maxCount int) MiddlewareFunc {
 	limitPlain := s.limitInFlight(new(atomic.Int64), maxCount, "requests")
-	limitQuotes := s.limitInFlight(new(atomic.Int64), maxCount, "quotes")
+	limitQuotes := s.limitInFlight(new(atomic.Int64), maxCount, "requests that wait for the shop")
 	return func(next http.Handler) http.Handler {
 		plain, quotes := limitPlain(next), limitQuotes(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -43,7 +45,7 @@ func (c *crowd) send(n int, p Priority) {
 }
 
 func (c *crowd) sample(delay time.Duration, ahead int64) {
-	time.Sleep(delay + busyInterval)
+	testutil.Sleep(delay + busyInterval)
 	c.observe(sample{at: time.Now(), delay: delay, ahead: ahead})
 	synctest.Wait()
 }
@@ -113,7 +115,7 @@ func TestWaitingIsBounded(t *testing.T) {
 		if got := c.refused.Load(); got != 1 {
 			t.Errorf("%d requests were refused at once, want 1", got)
 		}
-		time.Sleep(maxWait)
+		testutil.Sleep(maxWait)
 		c.room.release(0, true, time.Now())
 		synctest.Wait()
 		if got := c.refused.Load(); got != maxWaiting+1 {
