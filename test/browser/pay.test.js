@@ -168,6 +168,22 @@ inBrowser('the Back button and a second tab lead to the same payment', desktop, 
   assert.equal(visit.payments.length, 1);
 });
 
+// Headless Chromium has no back/forward cache, so this test dispatches the event of a restored page.
+inBrowser('a page that is restored during its request stays, and can pay again', desktop, async (page) => {
+  const visit = await new Visit(page).fill();
+  let held;
+  await page.route('**/pay', (route) => void (held = route));
+  await orderButton(page).click();
+  const route = await eventually(async () => held ?? assert.fail('the page has not called pay'));
+  await page.evaluate(() => dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true })));
+  const received = page.waitForEvent('requestfinished', (request) => request === route.request());
+  await route.fulfill({ json: { status: 'action-required', url: `${server}/stale`, checkout: { id: 'x' } } });
+  await received;
+  await page.unrouteAll();
+  await button(page, 'Continue to payment').waitFor();
+  await visit.goToBank();
+});
+
 inBrowser('a shopper who returns without paying can change the cart, and pays the new total', desktop, async (page) => {
   const visit = await atBank(page);
   await visit.return();
@@ -270,7 +286,8 @@ inBrowser('the checks outlast errors, end after a minute, and can be repeated', 
   await expectInView(thanks(page).getByRole('heading'));
 });
 
-inBrowser("a customer's order appears once the token has, and goes with a logout", { ...desktop, expected: /\b(401|404)\b.*settle/ }, async (page) => {
+// A read of the cart that overlaps the logout has no credentials, and gets a 404 too.
+inBrowser("a customer's order appears once the token has, and goes with a logout", { ...desktop, expected: /\b404\b.*(settle|\/v1\/carts\/)/ }, async (page) => {
   const jwt = jwtFor(randomUUID());
   const visit = await atBank(page, { jwt });
   visit.render({});
