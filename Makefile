@@ -34,7 +34,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
 SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
-RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni postgres-18 mutation \
+RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
 	fuzz-smoke endure-short example-check guide-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
@@ -241,7 +241,10 @@ upgrade-latest: ## like upgrade, only between the latest release and this build
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade(Roll|TicketsOfCustomers)/latest(_to_current)?$$' -v -parallel 4
 
 patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary
-	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
+	@$(RELEASE) ./test/patroni -run '^TestSalesSurviveFailovers$$' -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
+
+chaos-payments: ## pay for 500 checkouts through the payment endpoint in two regions, while nodes are killed and Patroni fails over
+	@$(RELEASE) ./test/patroni -run '^TestPaymentsSurviveFaults$$' -v
 
 # The flags are those of the end-to-end tier, so nothing is compiled again. pgtest prefers the server on the PATH.
 postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18

@@ -1,6 +1,6 @@
 //go:build release
 
-// Package patroni checks that sales survive the failovers of a real Patroni cluster in synchronous mode.
+// Package patroni checks that sales and payments survive the failovers of a real Patroni cluster in synchronous mode.
 package patroni
 
 import (
