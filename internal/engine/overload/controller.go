@@ -33,6 +33,10 @@ const (
 // At writesLevel, all reads and writes are refused. Above it, openings are too.
 const firstLevel, writesLevel, maxLevel = 0.5, 1.0, 1.3
 
+// A backlog is cleared by refusing all of it. If it outlasts maxClearing, its clients retry at once and will not go away, so
+// the level drops to stormLevel, at which the server still does useful work.
+const maxClearing, stormLevel = 3 * time.Second, 0.75
+
 // The number of deferred requests that are released for each probe.
 const minBatch, firstBatch, maxBatch = 8, minQueue, maxWaiting
 
@@ -63,8 +67,10 @@ type controller struct {
 	batch     float64 // how many deferred requests to release now
 	peak      float64 // while deferring: the recent maximum of the backlog
 
-	// pacing means that all reads and writes are refused, but in batches, because the refusals alone would fill the queue.
-	pacing    bool
+	// pacing means that even refusals go out in batches, because they alone would fill the queue.
+	pacing      bool
+	pacingSince time.Time
+
 	level     float64   // zero unless overloaded
 	integral  float64   // while overloaded
 	calmSince time.Time // while overloaded: when the level was last above zero
@@ -135,9 +141,17 @@ func (c *controller) adjustLevel(s sample, excess float64) {
 	// Only the integral reaches openings, so a spike does not turn buyers away.
 	level := clamp(c.integral+proportionalGain*excess, 0, max(c.integral, writesLevel))
 	saturated := min(level, c.level) >= writesLevel && excess > 0
-	c.level, c.pacing = level, saturated || float64(s.deferred) > c.batch
-	if c.pacing {
+	if !c.pacing {
+		c.pacingSince = s.at
+	}
+	// Without a margin, the requests of one large batch would end the pacing, and return all at once.
+	backlogged := float64(s.deferred) > c.batch/4
+	c.level, c.pacing = level, saturated || backlogged
+	switch {
+	case c.pacing && s.at.Sub(c.pacingSince) < maxClearing:
 		c.level = max(c.level, writesLevel)
+	case c.pacing:
+		c.level = max(c.level, stormLevel)
 	}
 	switch {
 	case c.level > 0:

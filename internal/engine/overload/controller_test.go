@@ -78,8 +78,7 @@ func (s *server) work() {
 		case probeJob:
 			s.receiveProbe()
 		case releasedJob:
-			s.served++
-			s.credit -= s.cost - s.refusalCost
+			s.decide()
 		case arrivalJob:
 			s.admit()
 		}
@@ -94,20 +93,19 @@ func (s *server) admit() {
 		s.deferred++
 		return
 	}
+	s.decide()
+}
+
+// decide refuses or serves a request, according to the level.
+func (s *server) decide() {
 	s.owed += (Read.share(s.level) + Write.share(s.level)) / 2
 	if s.owed >= 1 {
 		s.owed--
-		s.refuse(1)
+		s.refused, s.lastRefusal = s.refused+1, s.now
 		return
 	}
 	s.served++
 	s.credit -= s.cost - s.refusalCost
-}
-
-func (s *server) refuse(n int) {
-	if n > 0 {
-		s.refused, s.lastRefusal = s.refused+n, s.now
-	}
 }
 
 func (s *server) receiveProbe() {
@@ -121,10 +119,6 @@ func (s *server) receiveProbe() {
 		released = min(released, int(s.batch))
 	}
 	s.deferred -= released
-	if s.state == overloaded {
-		s.refuse(released)
-		return
-	}
 	for range released {
 		s.queue = append(s.queue, releasedJob)
 	}
@@ -158,6 +152,27 @@ func TestOverloadIsRefusedJustEnough(t *testing.T) {
 		if after := s.lastRefusal.Sub(ended); after > 3*time.Second || s.state != calm {
 			t.Errorf("load %v: refused for another %v, and ended in state %d", load, after, s.state)
 		}
+	}
+}
+
+func TestClientsThatRetryAtOnceAreStillServed(t *testing.T) {
+	const connections = 4000
+	s := newServer()
+	storm := func(d time.Duration) {
+		for range d / time.Millisecond {
+			s.arrive(0)
+			for range connections - len(s.queue) - s.deferred {
+				s.queue = append(s.queue, arrivalJob)
+			}
+			s.work()
+		}
+	}
+	storm(6 * time.Second)
+	const period = 10 * time.Second
+	s.served, s.maxDelay = 0, 0
+	storm(period)
+	if capacity := int(period / s.cost); s.served < capacity/3 || s.maxDelay > 2*target {
+		t.Errorf("served %d requests of a capacity of %d, with a delay of up to %v", s.served, capacity, s.maxDelay)
 	}
 }
 

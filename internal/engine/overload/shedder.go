@@ -80,7 +80,7 @@ func (s *Shedder) observe(next sample) time.Duration {
 	c.observe(next)
 	s.level.Store(math.Float64bits(c.level))
 	s.reportLocked(next.at)
-	admitted := c.state != overloaded
+	admitted := c.level < writesLevel // below that, Admit has already refused the right share
 	if c.defers() {
 		s.room.release(int(c.batch), admitted, next.at)
 	} else {
