@@ -46,7 +46,7 @@ func Crashing(tb testing.TB) *overlay.Overlay {
 	o.InsertAfter(sqlite, "func(tx *sql.Tx) (err error) {", `defer crash(point == len(t), "before the commit")`)
 	o.InsertAfter(sqlite, "for i, q := range queries {", `crash(point == i, "before a statement")`)
 	o.InsertAfter(runner, "private := t.Clone()", "; ctx = context.WithValue(ctx, "+crashPointKey+", crashPoint())")
-	o.InsertBefore(postgres, "err = conn.SendBatch(", "point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
+	o.InsertBefore(postgres, "err = s.send(", "point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
 		if 0 <= point && point < b.Len() {
 			// The driver ends every batch with a Sync, which a crash would not send. BEGIN keeps it from committing.
 			b.QueuedQueries = append([]*pgx.QueuedQuery{{SQL: "BEGIN"}}, b.QueuedQueries[:point]...)
