@@ -34,7 +34,7 @@ type Guard struct {
 	// it is zero, the client is the last address that is not in Proxies.
 	TrustedHops int
 	// InFlight is the maximum number of requests that the node handles concurrently, excluding event streams. As many
-	// again may wait for the shop's endpoints. Streams is the maximum number of open event streams.
+	// again may wait for quotes, and for payments. Streams is the maximum number of open event streams.
 	InFlight, Streams int
 	// ClientStreams is the maximum number of open event streams per rate-limited address. If zero, Burst is used.
 	ClientStreams int
@@ -101,19 +101,23 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 	}
 }
 
-// limitHandling returns middleware that limits the requests being handled to maxCount. Requests that wait for the shop
-// have their own count, so that a slow shop does not take the slots of plain reads and writes.
+// limitHandling returns middleware that limits the requests being handled to maxCount. Quotes and payments have their own
+// counts, so that one slow endpoint of the shop does not take the slots of other requests.
 func (s *Server) limitHandling(maxCount int) MiddlewareFunc {
 	limitPlain := s.limitInFlight(new(atomic.Int64), maxCount, "requests")
-	limitQuotes := s.limitInFlight(new(atomic.Int64), maxCount, "requests that wait for the shop")
+	limitQuotes := s.limitInFlight(new(atomic.Int64), maxCount, "quotes")
+	limitPayments := s.limitInFlight(new(atomic.Int64), maxCount, "payment requests")
 	return func(next http.Handler) http.Handler {
-		plain, quotes := limitPlain(next), limitQuotes(next)
+		plain, quotes, payments := limitPlain(next), limitQuotes(next), limitPayments(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if s.shopWait(r) > 0 {
+			switch {
+			case s.shopWait(r) == 0:
+				plain.ServeHTTP(w, r)
+			case endpointOf(r).needs(thePayments):
+				payments.ServeHTTP(w, r)
+			default:
 				quotes.ServeHTTP(w, r)
-				return
 			}
-			plain.ServeHTTP(w, r)
 		})
 	}
 }

@@ -38,10 +38,13 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 func (e *endpoint) priorityFor(c *caller) overload.Priority {
 	ofCheckout := strings.HasPrefix(e.pattern, checkoutRoute)
 	hasKey := c.hasKey() || c.dev
+	anonymous := !c.hasToken && c.jwt == ""
 	usual := overload.Write
 	switch {
 	case ofCheckout && hasKey:
 		return overload.Essential
+	case ofCheckout && anonymous: // it can only get a 404
+		return overload.Read
 	case ofCheckout:
 		usual = overload.Opening
 	case e.method == http.MethodGet:

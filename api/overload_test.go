@@ -28,8 +28,16 @@ func TestOverloadPriorities(t *testing.T) {
 	const ofCart, ofCheckout = "/v1/carts/" + id, "/v1/checkouts/" + id
 	const read, write, opening, essential = overload.Read, overload.Write, overload.Opening, overload.Essential
 	keys, withKeys, _ := withAPIKeys(t, "storefront")
-	shedder := &shedBelow{limit: essential + 1}
+	shedder := new(shedBelow)
 	s := open(t, withKeys, shedder.option)
+	token := s.create(`{"currency":"EUR"}`).token
+	shedder.limit = essential + 1
+	for _, headers := range [][]string{nil, {"Authorization", "Bearer " + NewKey()}} {
+		s.do("POST", ofCheckout+"/settle", "", headers...)
+		if shedder.asked != read {
+			t.Errorf("settle without valid credentials has priority %d", shedder.asked)
+		}
+	}
 	for _, test := range []struct {
 		request          string
 		keyless, withKey overload.Priority
@@ -55,10 +63,13 @@ func TestOverloadPriorities(t *testing.T) {
 	} {
 		method, path, _ := strings.Cut(test.request, " ")
 		for credential, want := range map[string]overload.Priority{
-			"": test.keyless, "Bearer " + NewKey(): test.keyless, "Bearer " + keys[0]: test.withKey, "Shopper " + keys[0]: test.withKey,
+			"": test.keyless, "Bearer " + keys[0]: test.withKey, "Shopper " + keys[0]: test.withKey,
 		} {
 			r := httptest.NewRequest(method, path, nil)
-			r.Header.Set("Authorization", credential)
+			r.Header.Set("Cart-Token", token)
+			if credential != "" {
+				r.Header.Set("Authorization", credential)
+			}
 			shedder.asked = 0
 			s.handler.ServeHTTP(httptest.NewRecorder(), r)
 			if shedder.asked != want {

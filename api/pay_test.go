@@ -204,6 +204,7 @@ func TestHungPaymentEndpointLeavesPlainRequests(t *testing.T) {
 	paying.Go(func() { node.do("POST", c.payPath(), "", c.credentials...) })
 	<-called
 	node.do("GET", c.path, "", c.credentials...).want(http.StatusOK)
+	node.do("POST", c.path+"/quote", "", c.credentials...).want(http.StatusOK)
 }
 
 func TestPaymentRoutesWaitForAllNodes(t *testing.T) {

@@ -102,6 +102,9 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		}
 		delay, hasRetryAfter := retryAfter(response)
 		temporary := hasRetryAfter || isTransient(response, err)
+		if pays(r) && problemName(err) == "checkout-unavailable" {
+			return nil, err // if the shop cannot create payments, each repeat would use up one of the checkout's attempts
+		}
 		if !temporary || !outlasts(retryCtx, delay) || !repeatable(r) {
 			return nil, err
 		}
@@ -145,6 +148,11 @@ func includesCart(err error) bool {
 // creates reports whether r creates a cart.
 func creates(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/carts")
+}
+
+// pays reports whether r starts or continues a payment through the shop's payment endpoint.
+func pays(r *http.Request) bool {
+	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pay")
 }
 
 // erases reports whether r erases a cart.

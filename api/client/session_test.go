@@ -587,3 +587,25 @@ func TestSessionWaitsForTheShop(t *testing.T) {
 		}
 	})
 }
+
+// Each repeat would use up one of the checkout's attempts while the shop cannot create payments.
+func TestSessionDoesNotRepeatAFailedPay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		problems := []string{"overloaded", "checkout-unavailable", "checkout-unavailable"}
+		sent := 0
+		session := &Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
+			body := `{"type":"/problems/` + problems[min(sent, len(problems)-1)] + `","status":503}`
+			sent++
+			response := respond(r, http.StatusServiceUnavailable, "application/problem+json", body)
+			response.Header.Set("Retry-After", "1")
+			return response, nil
+		})}
+		carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(session))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := carts.PayCheckoutWithResponse(t.Context(), "x", CheckoutPay{}); err == nil || sent != 2 {
+			t.Errorf("got %v after %d requests, want an error after 2", err, sent)
+		}
+	})
+}

@@ -42,7 +42,7 @@ type bank struct {
 
 // create adds a payment, whose page is on the given site.
 func (b *bank) create(p payment, site string) payment {
-	p.reference = "test_" + rand.Text()
+	p.reference = referencePrefix + rand.Text()
 	p.page = site + BankPath + p.reference
 	b.mu.Lock()
 	defer b.mu.Unlock()

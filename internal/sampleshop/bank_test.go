@@ -102,3 +102,10 @@ func TestBankForgetsOldPayments(t *testing.T) {
 		t.Errorf("got %+v, and a page with status %d", got, page.Code)
 	}
 }
+
+func TestBankLeavesRealPaymentsAlone(t *testing.T) {
+	got, err := new(Shop).servePayment(t.Context(), shop.PaymentRequest{Action: shop.ActionCancel, Reference: "cs_live_1"})
+	if err == nil {
+		t.Errorf("got %+v, want an error", got)
+	}
+}

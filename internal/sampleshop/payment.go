@@ -1,6 +1,8 @@
 package sampleshop
 
 import (
+	"context"
+	"errors"
 	"net/url"
 	"strings"
 
@@ -10,7 +12,18 @@ import (
 // returnField is the field of pay in which a page names itself. A real shop would know the URLs of its own pages.
 const returnField = "return_url"
 
-// pay implements the payment endpoint.
+// referencePrefix starts the references of the test bank.
+const referencePrefix = "test_"
+
+// servePayment implements the payment endpoint. The ledger may have been used with a real endpoint, whose payments must not fail
+// for being unknown here.
+func (s *Shop) servePayment(_ context.Context, q shop.PaymentRequest) (shop.PaymentResponse, error) {
+	if q.Action != shop.ActionCreate && !strings.HasPrefix(q.Reference, referencePrefix) {
+		return shop.PaymentResponse{}, errors.New("the payment is not from the test bank; set --payment-url to end it")
+	}
+	return s.pay(q), nil
+}
+
 func (s *Shop) pay(q shop.PaymentRequest) shop.PaymentResponse {
 	if q.Action == shop.ActionCreate {
 		return s.createPayment(q).response()

@@ -48,9 +48,7 @@ func Start() (*Shop, error) {
 	mux.Handle("/quote", endpoints.Quote(func(_ context.Context, r shop.QuoteRequest) (shop.QuoteResponse, error) {
 		return quote(r.Cart), nil
 	}))
-	mux.Handle("/payment", endpoints.Payment(func(_ context.Context, r shop.PaymentRequest) (shop.PaymentResponse, error) {
-		return s.pay(r), nil
-	}))
+	mux.Handle("/payment", endpoints.Payment(s.servePayment))
 	mux.HandleFunc(BankPath, s.ServeBank)
 	s.server.ReadHeaderTimeout = 5 * time.Second
 	s.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

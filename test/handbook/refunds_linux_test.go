@@ -47,7 +47,7 @@ func refundsFail(in *incident) {
 	// This row records that a loss was accepted after the attempt started.
 	s.SQL(fmt.Sprintf("INSERT INTO cartd_ledger_searches (region, through) VALUES ('cartd:accepted', %d)", time.Now().UnixMilli()))
 	postUntil(p, http.StatusOK, checkout+"/settle", "")
-	in.awaitStatus("withheld, because the ledger may have lost their sales")
+	in.awaitStatus("withheld, because they may have paid for orders")
 	in.awaitText(in.status, "checkout "+path.Base(checkout)+`, attempt 1, reference "cs_1"`)
 	if got := endpoint.Calls("refund"); got != refunds {
 		in.t.Errorf("got %d calls for a withheld refund", got-refunds)

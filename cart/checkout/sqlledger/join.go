@@ -45,6 +45,12 @@ func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func
 	if err != nil {
 		return Joined{}, err
 	}
+	// Nodes check a watch as soon as it is joined, and must already know that its ledger is from the past.
+	var beginning Transaction
+	beginning.addMark(markJoining, millis(time.Now()))
+	if err := l.db.Run(ctx, beginning); err != nil {
+		return Joined{}, err
+	}
 	j := join{into: l, clearAfter: asTime(first(last)).Add(-clearAgain)}
 	var progress JoinProgress
 	copied := func(rows int) {

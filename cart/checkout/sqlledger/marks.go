@@ -10,6 +10,7 @@ import (
 const (
 	markPrefix   = "cartd:"
 	markMerged   = markPrefix + "merged"    // when checkouts were last joined from another source
+	markJoining  = markPrefix + "joining"   // when a join of a whole ledger last began; it may not have ended
 	markAccepted = markPrefix + "accepted"  // the operator accepted all earlier losses
 	markSenders  = markPrefix + "senders"   // a process with webhooks was running
 	markMissing  = markPrefix + "missing:"  // plus a ledger's id: checkouts of that ledger up to this time are missing

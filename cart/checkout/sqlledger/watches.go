@@ -152,11 +152,13 @@ func (l *Ledger) EndWatch(ctx context.Context, lease watch.Lease) (refunded bool
 // its checkout after all. The first call restarts the watch, so that a check with an older reply cannot end it.
 //
 // The refund is withheld if the ledger may have lost the attempt's sale: it is missing data, was restored or had a loss
-// accepted since the attempt started, or lacks the attempt for another reason than an erasure.
+// accepted since the attempt started, or lacks the attempt for another reason than an erasure. It is also withheld if a back end
+// completed the checkout without naming an attempt, because it may have seen this payment.
 func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ watch.Refund, owed bool, _ error) {
 	const (
 		predatesLoss = "EXISTS (SELECT 1 FROM cartd_ledger_searches WHERE through >= cartd_ledger_watches.started_at AND " +
-			"(region = '" + markAccepted + "' OR region LIKE '" + markRestored + "%'))"
+			"(region IN ('" + markAccepted + "', '" + markJoining + "') OR region LIKE '" + markRestored + "%'))"
+		soldByHand = "(" + isCompleted + " AND EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND paid_by = 0 AND failed = started))"
 		isUnknown = "(" + isOrphan + " OR NOT EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND started >= @attempt))"
 		record    = "refund_since = coalesce(refund_since, @now), due_at = CASE WHEN refund_since IS NULL THEN @due ELSE due_at END, " +
 			"quiet_since = CASE WHEN refund_since IS NULL THEN @now ELSE quiet_since END"
@@ -166,7 +168,7 @@ func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, 
 		return watch.Refund{}, false, checkout.ErrIncomplete
 	}
 	args := watchArgs(id, attempt, now)
-	withheld := "(NOT (" + expected.intact(args) + ") OR " + predatesLoss + " OR (" + isUnknown + " AND NOT erased))"
+	withheld := "(NOT (" + expected.intact(args) + ") OR " + predatesLoss + " OR " + soldByHand + " OR (" + isUnknown + " AND NOT erased))"
 	var t Transaction
 	recorded := t.add(args, lockCheckout,
 		updateWatch+record+", withheld = "+withheld+thisWatch+" AND NOT "+hasSold+" RETURNING "+refundColumns)

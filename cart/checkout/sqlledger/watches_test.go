@@ -1,6 +1,7 @@
 package sqlledger_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -290,6 +291,15 @@ func TestRefundIsWithheldAfterALoss(t *testing.T) {
 		for name, lose := range map[string]func(s shop){
 			"restore":       func(s shop) { s.join(other(t)) },
 			"accepted loss": func(s shop) { s.accept() },
+			"interrupted restore": func(s shop) {
+				backup := other(t)
+				backup.Buy(ledgertest.Fresh(""))
+				ctx, interrupt := context.WithCancel(t.Context())
+				defer interrupt()
+				if _, err := s.l.JoinWithProgress(ctx, backup.l, func(sqlledger.JoinProgress) { interrupt() }); err == nil {
+					t.Error("the restore has ended")
+				}
+			},
 		} {
 			s := one(t)
 			cancelled := func(started time.Time) ledgertest.Offer {

@@ -264,6 +264,19 @@ func TestRefundIsWithheld(t *testing.T) {
 	}
 }
 
+// Staff may have seen the money at the provider, and completed the checkout for it.
+func TestRefundIsWithheldAfterACompletionByHand(t *testing.T) {
+	inShop(t, func(w *world, n *node) {
+		o := n.startPaying(transfer)
+		w.staffFails(o, 1)
+		w.atProvider(o, 1, payOnPage)
+		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "by hand"))
+		w.until(time.Minute)
+		w.equal("watches", w.watches(), watch.Stats{Live: 1, Withheld: 1})
+		w.equal("refunded", w.provider.get(attemptID{o.id, 1}).refunded, false)
+	})
+}
+
 func TestRefundByStaffEndsTheReview(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o := n.startPaying(card)

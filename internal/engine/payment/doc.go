@@ -12,8 +12,8 @@
 //
 //   - A payment is created once, and its page is shown only after its reference is stored.
 //   - A pending attempt with a reference fails only after a reply, and completes its checkout only after the reply "paid".
-//   - A payment is refunded only if the ledger has rejected its sale for good. If the ledger may have lost that sale, the
-//     refund is withheld and reported to staff instead.
+//   - A payment is refunded only if the ledger has rejected its sale for good. If it may have paid for an order all the
+//     same, as after a restore, the refund is withheld and reported to staff instead.
 //   - A watch ends only if its attempt completed the checkout, or if the payment holds no money after a quiet period.
 //
 // # The quiet period

@@ -44,6 +44,7 @@ func (m *model) audit() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var soldMugs int64
+	withheldBefore := m.outcomes["withheld refund"]
 	for _, o := range m.orders {
 		c, err := m.staff.Get(m.t.Context(), o.id, backEnd)
 		if !errors.Is(err, checkout.ErrNotFound) {
@@ -65,7 +66,7 @@ func (m *model) audit() {
 			}
 		}
 	}
-	if live != (watch.Stats{}) {
+	if withheld := int64(m.outcomes["withheld refund"] - withheldBefore); live != (watch.Stats{Live: withheld, Withheld: withheld}) {
 		m.violatedLocked("unfinished", "watches remain: %+v", live)
 	}
 	if taken != (hold.Usage{Sold: soldMugs}) || soldMugs > modelMugs {
@@ -101,8 +102,13 @@ func (m *model) auditPaymentLocked(id attemptID, h *history, c *checkout.Checkou
 	bought := c != nil && c.State == checkout.Completed && c.Attempts.PaidBy == id.number
 	undecided := c != nil && c.State != checkout.Completed && c.State != checkout.Cancelled
 	couldBuy := undecided && c.SoldBy == checkout.ID{}
+	soldByHand := c != nil && c.State == checkout.Completed && c.Attempts.PaidBy == 0
 	switch {
 	case !p.captured, bought, h.unclaimed:
+	case soldByHand && p.refunded:
+		m.violatedLocked("refunded-order", "attempt %s may have paid for an order that staff completed", id.key())
+	case soldByHand:
+		m.outcomes["withheld refund"]++
 	case !p.refunded:
 		m.violatedLocked("kept-money", "attempt %s (%s) has bought nothing, and was not refunded", id.key(), p.method)
 	case couldBuy:

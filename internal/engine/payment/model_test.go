@@ -60,7 +60,7 @@ func TestModel(t *testing.T) {
 	}
 	t.Log(outcomes)
 	for _, outcome := range []string{
-		"order", "late order", "order of a back end", "refund", "refund after an erasure", "crash",
+		"order", "late order", "order of a back end", "refund", "refund after an erasure", "withheld refund", "crash",
 		"completed", "action-required", "processing", "unpaid", "closed",
 		string(checkout.Unavailable), string(checkout.PaymentInProgress), string(hold.Unavailable),
 	} {

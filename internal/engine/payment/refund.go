@@ -29,7 +29,7 @@ func (k *checker) refund(ctx context.Context, w watch.Watch) error {
 		k.reviewIsOver = began.Sub(r.Since) > ReviewPeriod
 		if r.Since.Equal(began) {
 			k.refundsWithheld.Add(1)
-			log.Error("a payment has no order, but the ledger may have lost its sale; refund it at the provider unless the order was delivered")
+			log.Error("withholding the refund of a payment that may have paid for an order; check your orders, and refund it at the provider if it did not")
 		}
 		return nil
 	}

@@ -17,6 +17,9 @@ import (
 func (s *Service) Settle(ctx context.Context, id checkout.ID, a cart.Access) (Result, error) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
+	if a.Trusted { // like a back end's completion; any other caller may have made its token up
+		ctx = checkout.WithPriority(ctx, checkout.PriorityCompletion)
+	}
 	k, err := s.newChecker(ctx, id, a)
 	if err != nil {
 		return Result{}, err

@@ -44,7 +44,7 @@ type Refund struct {
 	Attempt   int
 	Reference string
 	Since     time.Time // when a node first found the payment
-	// Withheld means that no node refunds the payment, because the ledger may have lost its sale.
+	// Withheld means that no node refunds the payment, because it may have paid for an order that the ledger does not show.
 	Withheld bool
 }
 

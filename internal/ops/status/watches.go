@@ -49,7 +49,7 @@ func (all *findings) watches(doc *Document, w Watches) {
 		return
 	}
 	// These findings are OK, because the one for a delivered order stays until its review period is over.
-	all.add(OK, "refunds", "withheld, because the ledger may have lost their sales: %d; "+
+	all.add(OK, "refunds", "withheld, because they may have paid for orders: %d; "+
 		"refund each at the provider, unless its order was delivered", w.Withheld)
 	unlisted := w.Withheld
 	for _, r := range w.Refunds {

@@ -15,7 +15,7 @@ func TestWatchFindings(t *testing.T) {
 		{Checkout: "second", Attempt: 1, Reference: "cs_3", Withheld: true},
 	}
 	const (
-		withheld = "ok: withheld, because the ledger may have lost their sales"
+		withheld = "ok: withheld, because they may have paid for orders"
 		first    = `ok: withheld: checkout first, attempt 2, reference "cs_1"`
 		second   = `ok: withheld: checkout second, attempt 1, reference "cs_3"`
 	)
