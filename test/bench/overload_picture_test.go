@@ -13,8 +13,8 @@ import (
 // The layout of the picture, in pixels.
 const (
 	pictureWidth = 720
-	panelLeft    = 64
-	panelWidth   = 636
+	panelLeft    = 72
+	panelWidth   = 624
 	panelHeight  = 150
 	panelPitch   = 220
 	firstPanel   = 70
@@ -25,13 +25,13 @@ const withoutColor, withColor = "#c2410c", "#1d4ed8"
 // panel is one chart over the seconds of a run.
 type panel struct {
 	title, unit string
-	step        float64 // between grid lines, if four of them suffice
+	step        float64 // between grid lines, if three of them suffice
 	value       func(*overloadRun, *driver.Tally) float64
 }
 
 var overloadPanels = []panel{
-	{"p90 of served requests", " ms", 250, func(_ *overloadRun, t *driver.Tally) float64 { return msAt(t.Successes, 90) }},
-	{"Served requests, against the capacity", "%", 25, func(r *overloadRun, t *driver.Tally) float64 {
+	{"p90 of served requests", " ms", 1000, func(_ *overloadRun, t *driver.Tally) float64 { return msAt(t.Successes, 90) }},
+	{"Served requests, against the capacity", "%", 50, func(r *overloadRun, t *driver.Tally) float64 {
 		return 100 * float64(t.Answered) / r.capacity
 	}},
 }
@@ -56,7 +56,7 @@ func drawOverload(without, with *overloadRun) []byte {
 }
 
 func (p panel) draw(b *strings.Builder, without, with *overloadRun) {
-	const gridLines = 4
+	const gridLines = 3
 	highest := 0.0
 	for _, r := range []*overloadRun{without, with} {
 		for _, t := range r.seconds {
