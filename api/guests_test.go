@@ -247,6 +247,27 @@ func TestGuestIsFoundUnderEverySpelling(t *testing.T) {
 	}
 }
 
+func TestTransitionalFormOfAnEmailIsUncertain(t *testing.T) {
+	for typed, converted := range map[string]string{
+		"ada@straße.example": "ada@strasse.example",
+		"ada@größe.example":  "ada@xn--grsse-kua.example",
+	} {
+		m := openFullShop(t)
+		m.guestAt(typed, "Own Road")
+		c := m.guestAt(converted, "Other Road")
+		order := strings.TrimPrefix(m.buy(c.path, converted, c.credentials...), checkoutsRoute+"/")
+		route := guestsRoute + "?email=" + url.QueryEscape(typed)
+		export := m.do("GET", route, "", m.admin...).wantOmits("Other Road")
+		export.wantContains("Own Road", `"uncertain_checkout_ids":["`+order+`"]`, `"uncertain_cart_ids":["`+c.ID+`"]`)
+
+		named := m.do("DELETE", route, "", m.admin...).want(204).header.Get(uncertainHeader)
+		if want := order + ", " + c.ID; named != want {
+			t.Errorf("erasing %s names %q as uncertain, want %q", typed, named, want)
+		}
+		m.do("GET", guestsRoute+"?email="+converted, "", m.admin...).wantContains("Other Road", c.ID, order).wantOmits("uncertain")
+	}
+}
+
 // openShopWithWebhooks returns a shop whose events stay in the outbox.
 func openShopWithWebhooks(t *testing.T) (*fullShop, *sqlledger.Ledger) {
 	m := openFullShop(t)

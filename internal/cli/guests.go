@@ -108,6 +108,7 @@ func review(cmd *cobra.Command, c *apiClient, email string) (found guestSearch, 
 	}
 	if len(matches.Carts)+len(matches.Checkouts)+len(matches.Events) == 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), "no guest has this email address; cartd carts list --email also finds customers")
+		warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
 		return found, nil
 	}
 	if err := printMatches(cmd.ErrOrStderr(), matches); err != nil {

@@ -26,6 +26,7 @@ func TestGuests(t *testing.T) {
 		{"no match", "erase", "", `{}`, 0, "", "", "no guest"},
 		{"older node", "erase --yes", "", "", 1, "", "", "too old"},
 		{"uncertain", "erase", "n\n", `{"carts":[{}],"uncertain_checkout_ids":["u1"]}`, 1, "", "", "cartd checkouts show u1"},
+		{"only uncertain", "erase", "", `{"uncertain_cart_ids":["c2"]}`, 0, "", "", "cartd carts show c2"},
 		{"same address", "erase", "n\n", `{"carts":[{}],"same_address_checkout_ids":["s1"]}`, 1, "", "", "cartd checkouts show s1"},
 		{"undelivered", "erase", "n\n", `{"checkouts":[{}],"undelivered_checkout_ids":["u2"]}`, 1, "", "", "addresses:\n  u2\n\nErase"},
 		{"export", "export", "yes\n", found, 0, "", `"id": "c1"`, "c1"},

@@ -63,10 +63,55 @@ func IDsOf(checkouts []*checkout.Checkout) (ids []rules.ID) {
 }
 
 // Find returns all data of the guest with an email address. Its round trips to the ledger do not grow with each cart.
-func (s Service) Find(ctx context.Context, email string) (d Data, err error) {
+// The matches of the address's [privacy.TransitionalForm] are uncertain.
+func (s Service) Find(ctx context.Context, email string) (Data, error) {
 	if email == "" { // the lists would match everyone
 		return Data{}, &rules.Error{Reason: rules.Invalid, Pointer: "/email", Detail: "the parameter email is required"}
 	}
+	d, err := s.find(ctx, email)
+	transitional, ok := privacy.TransitionalForm(email)
+	if err != nil || !ok {
+		return d, err
+	}
+	similar, err := s.find(ctx, transitional)
+	if err != nil {
+		return Data{}, err
+	}
+	d.addUncertain(similar)
+	return d, nil
+}
+
+// addUncertain lists the data of a similar address as uncertain, unless an erasure of d covers it.
+func (d *Data) addUncertain(similar Data) {
+	carts := slices.Clone(similar.Uncertain.Carts)
+	for _, c := range similar.Carts {
+		carts = append(carts, c.ID)
+	}
+	for _, r := range similar.Reminders {
+		carts = append(carts, r.Cart)
+	}
+	checkouts := slices.Concat(IDsOf(similar.Checkouts), IDsOf(similar.SameAddress), similar.Uncertain.Checkouts)
+	d.Uncertain.Carts = appendNew(d.Uncertain.Carts, carts, d.exclusive)
+	d.Uncertain.Checkouts = appendNew(d.Uncertain.Checkouts, checkouts, d.Affected().Checkouts)
+}
+
+// appendNew appends the ids that are neither in list nor in except.
+func appendNew(list, ids, except []rules.ID) []rules.ID {
+	seen := make(map[rules.ID]bool)
+	for _, id := range slices.Concat(list, except) {
+		seen[id] = true
+	}
+	for _, id := range ids {
+		if !seen[id] {
+			seen[id] = true
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
+// find returns the data that is stored under the spellings of an address.
+func (s Service) find(ctx context.Context, email string) (d Data, err error) {
 	found, err := s.load(ctx, email)
 	if err != nil {
 		return Data{}, err

@@ -49,3 +49,22 @@ func TestSpellings(t *testing.T) {
 		t.Errorf("an unescaped plus gives %q", s)
 	}
 }
+
+func TestTransitionalForm(t *testing.T) {
+	for email, want := range map[string]string{
+		" ada@Straße.example":       "ada@strasse.example",
+		"ada@xn--strae-oqa.example": "ada@strasse.example",
+		"weiß@größe.example":        "weiß@grösse.example",
+		"ada@οδός.example":          "ada@οδόσ.example",
+		"ada@نامه\u200cای.example":  "ada@نامهای.example",
+		"weiß@shop.example":         "",
+		"ada@müller.example":        "",
+		"ada@strasse.example":       "",
+		"straße":                    "",
+	} {
+		got, ok := TransitionalForm(email)
+		if got != want || ok != (want != "") {
+			t.Errorf("%q: got %q, %t, want %q", email, got, ok, want)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 // hash, and a search looks up all of them. There are at most 24.
 type Spellings []string
 
-// domains converts domain names as browsers do.
+// domains converts domain names as browsers do in URLs.
 var domains = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.StrictDomainName(false), idna.CheckHyphens(false))
 
 // SpellingsOf returns the spellings of an address that was searched for, beginning with the given one. Accents may be composed
@@ -54,6 +54,28 @@ func spellingsOfDomain(domain string) []string {
 		return normalForms(domain)
 	}
 	return []string{domain, ascii, unicode, norm.NFD.String(unicode)}
+}
+
+// deviations replaces the characters in which the transitional rules of IDNA differ from today's (UTS #46).
+var deviations = strings.NewReplacer("ß", "ss", "ς", "σ", "\u200c", "", "\u200d", "")
+
+// TransitionalForm returns the address that Chromium's email fields submit instead of email, such as ada@strasse.example for
+// ada@straße.example. That is another domain, so it may be another person's address. It reports false if there is no such form.
+func TransitionalForm(email string) (string, bool) {
+	email = rules.Trim(email)
+	at := strings.LastIndexByte(email, '@')
+	if at < 0 {
+		return "", false
+	}
+	domain, err := domains.ToUnicode(email[at+1:])
+	if err != nil {
+		return "", false
+	}
+	converted := deviations.Replace(domain)
+	if converted == domain {
+		return "", false
+	}
+	return email[:at+1] + converted, true
 }
 
 func normalForms(text string) []string {
