@@ -124,6 +124,21 @@ inBrowser('on a phone, each kind of id finds an order, and a shopper’s text st
   assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${checkout}`)), /onerror|"blue"/);
 });
 
+inBrowser('an order is found by its number in any case and by the email as typed, and is headed by that number', desktop, async (page) => {
+  const checkout = await startPayment(await fillCart({ email: 'ada@strasse.example' }), 'pi_11');
+  await complete(checkout, 'BC-1003');
+
+  await signIn(page, keys.support);
+  for (const query of ['bc-1003', 'ada@straße.example']) {
+    await search(page, query);
+    await region(page, 'Checkouts').getByRole('link', { name: 'BC-1003' }).click();
+    await page.getByRole('heading', { name: 'Order BC-1003', level: 1 }).waitFor();
+  }
+  assert.equal(await page.title(), 'Order BC-1003 · cartd');
+  await page.getByText(`Checkout ${checkout}`).waitFor();
+  await checkAccessibility(page, 'office-order');
+});
+
 inBrowser('an erasure names the checkout that keeps its line options', desktop, async (page) => {
   const checkout = await startPayment(await fillCart({ email: 'ines@example.com' }), 'pi_10');
 

@@ -2,6 +2,7 @@
 // One checkout, with its total, payments and holds.
 import { html } from '../vendor/html.js';
 import { Sums } from '../cart/quote.js';
+import { inline } from '../lib/format.js';
 import { request, session } from './api.js';
 import { lineRow, Metadata, Shopper } from './contents.js';
 import { EraseCheckout } from './erase-checkout.js';
@@ -14,8 +15,9 @@ import { Table } from './tables.js';
 
 export function CheckoutView(/** @type {{ id: string }} */ { id }) {
   const { value, placeholder } = useLoad((signal) => request('GET', `/v1/checkouts/${id}`, { signal }));
+  const order = value?.order_id;
   return html`
-    <${Heading} title="Checkout" about=${html`<code>${id}</code>`}>
+    <${Heading} title=${order ? `Order ${inline(order)}` : 'Checkout'} about=${html`${order && 'Checkout '}<code>${id}</code>`}>
       ${value && session.value?.isAdmin && html`<${EraseCheckout} id=${id} />`}
     <//>
     ${value ? html`<${Details} checkout=${value} />` : placeholder}`;

@@ -36,8 +36,8 @@ export function Heading({ title, about, children }) {
   const heading = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => {
     document.title = `${title} · cartd`;
-    heading.current?.focus({ preventScroll: true });
-  }, []);
+  }, [title]);
+  useLayoutEffect(() => heading.current?.focus({ preventScroll: true }), []);
   return html`
     <div class="opening">
       <div><h1 ref=${heading} tabindex="-1">${title}</h1><p>${about}</p></div>

@@ -47,6 +47,13 @@ async function combine(lookups) {
   return { items, failures };
 }
 
+/** Returns the email addresses to look up. Chromium's email fields submit a domain such as straße.example as strasse.example. */
+function emailsFor(/** @type {string} */ query) {
+  if (!query.includes('@')) return [];
+  const converted = query.replace(/[^@]*$/, (domain) => domain.replaceAll('ß', 'ss').replaceAll('ς', 'σ').replace(/[\u200c\u200d]/g, ''));
+  return new Set([query, converted]);
+}
+
 /** Tries every meaning that the query can have, because references and the ids of customers and orders can be any text. */
 async function find(/** @type {string} */ query, /** @type {AbortSignal} */ signal) {
   /** @type {string[]} */
@@ -58,10 +65,12 @@ async function find(/** @type {string} */ query, /** @type {AbortSignal} */ sign
   };
   const checkoutsWith = async (/** @type {Query} */ filter) => (await list('checkouts', filter, { signal })).items;
   const cartLookups = [cartsWith({ customer_id: query })];
-  const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ order_id: query }), checkoutsWith({ payment_reference: query })];
-  if (query.includes('@')) {
-    cartLookups.push(cartsWith({ email: query }));
-    checkoutLookups.push(checkoutsWith({ email: query }));
+  const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ payment_reference: query })];
+  // The API's filter is exact, but shoppers quote their order's number in any case.
+  for (const order_id of new Set([query, query.toUpperCase(), query.toLowerCase()])) checkoutLookups.push(checkoutsWith({ order_id }));
+  for (const email of emailsFor(query)) {
+    cartLookups.push(cartsWith({ email }));
+    checkoutLookups.push(checkoutsWith({ email }));
   }
   if (isID(query)) {
     cartLookups.push(request('GET', `/v1/carts/${query}/explanation`, { signal }).then(({ cart }) => [cart]));
