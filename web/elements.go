@@ -20,6 +20,8 @@ func elementsAsset(path string) string {
 		return "/vendor/cartd.js"
 	case "/cartd-data/addresses.json":
 		return "/vendor/addresses.json"
+	case "/cartd-data/postal-codes.json":
+		return "/vendor/postal-codes.json"
 	}
 	if name, ok := strings.CutPrefix(path, "/cartd-data/"); ok {
 		return "/languages/" + name

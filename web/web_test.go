@@ -95,6 +95,7 @@ func TestPaths(t *testing.T) {
 		{"POST", "/cartd.js", 405, 418},
 		{"GET", "/cartd-data/de.json", 200, 418},
 		{"GET", "/cartd-data/addresses.json", 200, 418},
+		{"GET", "/cartd-data/postal-codes.json", 200, 418},
 		{"GET", "/cartd-data/xx.json", 418, 418},
 		{"GET", "/cartd-data/../app.js", 418, 418},
 		{"GET", "/elements", 418, 418}, // only with --dev

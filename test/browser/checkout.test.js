@@ -74,6 +74,134 @@ inBrowser('automatic fields follow the country, also during autofill', desktop, 
   await eventually(async () => assert.equal((await cartOf(page)).billing_address, undefined));
 });
 
+const control = (page, name) => page.locator(`[name=${name}]`);
+const orderButton = (page) => page.locator('[form=order]');
+const expectFocusOn = (page, name) => page.locator(`[name=${name}]:focus`).waitFor();
+const pendingOf = (page) => page.evaluate(async (node) => (await (await import(`${node}/cartd.js`)).cart).pending.length, node);
+const terms = '<label slot="fields"><input type="checkbox" name="terms" required> Terms</label></cartd-cart>';
+
+/** Returns the texts that describe the form's controls, by their names. */
+const faultsOf = (page) => page.locator('#order [name][aria-describedby]').evaluateAll((all) =>
+  Object.fromEntries(all.map((one) => [one.name, one.getRootNode().getElementById(one.getAttribute('aria-describedby')).textContent])));
+
+const expectFaults = (page, faults) => eventually(async () => assert.deepEqual(await faultsOf(page), faults));
+
+async function fillAll(page, values) {
+  for (const [name, value] of Object.entries(values)) await control(page, name).fill(value);
+  await page.keyboard.press('Tab');
+}
+
+inBrowser('the automatic form shows all errors at once, and stops once at a doubtful postal code', smallPhone, async (page) => {
+  const required = 'This field is required.';
+  const doubtful = 'This code looks wrong. If it is right, you can continue.';
+  await open(page, withAuto.replace('inline', 'inline default-country="fr"').replace('</cartd-cart>', terms));
+  await button(page, 'Add to cart').click();
+  await expectTotal(page, '€14.00');
+  await control(page, 'region').waitFor({ state: 'detached' });
+  await fillAll(page, { email: 'ada@', postal_code: '7501' });
+  await expectFaults(page, { email: 'Enter a valid email address.', postal_code: doubtful });
+  await orderButton(page).click();
+  await expectFocusOn(page, 'email');
+  await expectFaults(page, { email: 'Enter a valid email address.', name: required, line1: required, postal_code: doubtful, city: required });
+  await page.getByText(`${required} (Terms)`).waitFor();
+  await checkAccessibility(page, 'elements-errors');
+
+  await fillAll(page, { email: 'ada@straße.example', name: 'Ada', line1: '1 rue Haute', city: 'Paris' });
+  await expectFaults(page, { postal_code: doubtful });
+  await page.locator('[part=shipping] [part=input-error]', { hasText: 'Choose a shipping option.' }).waitFor();
+  await page.getByRole('radio', { name: 'Standard' }).check();
+  await control(page, 'terms').check();
+  await page.locator('[part=input-error]').waitFor({ state: 'detached' });
+  await expectTotal(page, '€22.90');
+  await orderButton(page).click();
+  await expectFocusOn(page, 'postal_code');
+  const { email, shipping_address } = await cartOf(page);
+  assert.deepEqual([email, shipping_address.country, shipping_address.postal_code], ['ada@straße.example', 'FR', '7501']);
+  await goToBank(page, '€22.90');
+});
+
+inBrowser("a page's defaults yield to the shopper, and a region may be missing from its list", desktop, async (page) => {
+  await open(page, withAuto.replace('inline', 'inline default-country="ID" default-email="ada@shop.example"'));
+  await button(page, 'Add to cart').click();
+  await page.getByRole('checkbox').check();
+  assert.equal(await control(page, 'billing_country').inputValue(), 'ID');
+  assert.equal((await cartOf(page)).shipping_address, undefined, 'a default must not replace the address of a later login');
+  await page.getByRole('combobox', { name: 'Province' }).first().selectOption('Other');
+  await field(page, 'Province (other)').pressSequentially('Papua Utara'); // It begins with a listed name.
+  await page.keyboard.press('Tab');
+  await expectAddress(page, { country: 'ID', region: 'Papua Utara' });
+  assert.equal((await cartOf(page)).email, 'ada@shop.example');
+  await fillAll(page, { email: 'bea@shop.example' });
+  await eventually(async () => assert.equal(await pendingOf(page), 0));
+
+  await page.reload();
+  assert.equal(await field(page, 'Province (other)').inputValue(), 'Papua Utara');
+  assert.equal(await control(page, 'email').inputValue(), 'bea@shop.example');
+  await checkAccessibility(page, 'elements-other-region');
+  await control(page, 'region').selectOption('Central Papua');
+  await expectAddress(page, { country: 'ID', region: 'Papua Tengah' });
+  await field(page, 'Province (other)').waitFor({ state: 'detached' });
+});
+
+for (const [name, body] of Object.entries({ drawer: withDrawer, 'inline cart': withInline })) {
+  inBrowser(`on a phone, the ${name} keeps the button and the total in view, and opens optional fields when they are wanted`, smallPhone, async (page) => {
+    const collapsed = (labels) => labels.filter((label) => label.offsetHeight < 40).map((label) => label.control.name);
+    const expectCollapsed = (names) => eventually(async () => assert.deepEqual(await page.locator('#order [part~=field]').evaluateAll(collapsed), ['line2', ...names]));
+    await open(page, body.replace('checkout-url', 'fields="auto company? phone? note?" countries="DE" billing-address checkout-url').replace('</cartd-cart>', terms));
+    await button(page, 'Add to cart').click();
+    await expectTotal(page, '€14.00');
+    if (body === withDrawer) await button(page, 'Check out').click();
+    await expectCollapsed(['company', 'phone', 'note']);
+    await control(page, 'region').waitFor({ state: 'detached' });
+    await control(page, 'phone').evaluate((input) => { // as autofill does
+      input.value = '030 1';
+      input.dispatchEvent(new Event('change', { bubbles: true }));
+    });
+    await page.getByText('Company (optional)').click();
+    await expectFocusOn(page, 'company');
+    await expectCollapsed(['note']);
+
+    await page.getByRole('checkbox', { name: 'separate billing' }).check();
+    await control(page, 'billing_city').waitFor();
+    await control(page, 'email').focus();
+    while (!(await control(page, 'terms').evaluate((box) => box.matches(':focus')))) {
+      await expectInView(page.locator('#order :focus'));
+      await expectInView(orderButton(page));
+      await expectInView(page.locator('[part=header] .price:visible, [part=order-bar] .price:visible'));
+      await page.keyboard.press('Tab');
+    }
+  });
+}
+
+inBrowser('a typed code is applied before the order, and the shopper sees the new total', desktop, async (page) => {
+  await open(page, withInline);
+  await button(page, 'Add to cart').click();
+  await fillDetails(page, 'code@shop.example');
+  await expectTotal(page, '€18.90');
+  await field(page, 'Discount code').fill('WELCOME10');
+  await orderButton(page).click();
+  await page.getByText('We have added your code.').waitFor();
+  await expectTotal(page, '€17.50');
+  await goToBank(page, '€17.50');
+});
+
+inBrowser('on a right-to-left page, Arabic and Persian digits count, and the email is saved as typed', desktop, async (page) => {
+  const withQuantity = withInline.replace(/<cartd-add.*<\/cartd-add>/, '<form><input name="quantity" aria-label="Units" value="۳">$&</form>');
+  await open(page, `<div dir="rtl">${withQuantity}</div>`);
+  await button(page, 'Add to cart').click();
+  await expectTotal(page, '€42.00');
+  await field(page, 'Quantity of Stoneware mug').fill('١٢');
+  await page.keyboard.press('Enter');
+  await expectTotal(page, '€168.00');
+
+  await control(page, 'country').selectOption('SE');
+  await control(page, 'email').pressSequentially('ada@straße.example');
+  await fillAll(page, { postal_code: '١٢٣ ٤٥' });
+  await expectAddress(page, { country: 'SE', postal_code: '123 45' });
+  assert.equal((await cartOf(page)).email, 'ada@straße.example');
+  assert.equal(await control(page, 'postal_code').evaluate((input) => getComputedStyle(input).direction), 'ltr');
+});
+
 inBrowser("a shop's own fields are validated and posted, and replace none of cartd's", desktop, async (page) => {
   const hidden = ['csrf', 'submit', 'checkout_id', 'checkout.id', 'cart_token[]', 'JWT'].map((name) => `<input slot="fields" type="hidden" name="${name}" value="x">`);
   await open(page, withInline.replace('</cartd-cart>', `${hidden.join('')}

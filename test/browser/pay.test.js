@@ -76,7 +76,7 @@ class Visit {
 const atBank = async (page, options) => (await new Visit(page, options).fill()).goToBank();
 
 const arabic = {
-  'label.cart': 'سلة التسوق', 'label.checkout.heading': 'إتمام الشراء', 'label.thanks': 'شكرًا على طلبك', 'label.order_number': 'رقم الطلب:',
+  'label.cart': 'سلة التسوق', 'label.checkout.heading': 'إتمام الشراء', 'label.order': 'طلبك', 'label.thanks': 'شكرًا على طلبك', 'label.order_number': 'رقم الطلب:',
   'label.subtotal': 'المجموع الفرعي', 'label.total': 'الإجمالي', 'label.continue': 'متابعة التسوق', 'label.back': 'العودة إلى السلة',
   'label.payment_open': 'لم تكتمل عملية الدفع', 'label.continue_payment': 'متابعة الدفع', 'label.payment_waiting': 'جارٍ التحقق من الدفع…',
   'label.included': 'يشمل {name}', 'shop.Shipping': 'الشحن', 'shop.VAT': 'الضريبة', 'shop.Stoneware mug': 'كوب خزفي',

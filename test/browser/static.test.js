@@ -32,6 +32,7 @@ for (const [name, device] of Object.entries({ desktop, phone: smallPhone })) {
     await payAtBank(page);
     const order = await orderOf(email);
     await expectText(page.locator('[part=order-number]'), new RegExp(`\\b${order.order_id}\\b`));
+    assert.deepEqual(await page.getByRole('heading').allInnerTexts(), ['Checkout', 'Your order', 'Thank you for your order']);
     await checkAccessibility(page, `purchase-${name}-4-thanks`);
     assert.deepEqual(paymentsOf(checkout), ['declined|1890', 'paid|1890']);
     // The next person at this browser must not get the cart with the address.

@@ -1,4 +1,5 @@
 // Turns a form into a command, in the same way on the server and in the browser. cartd validates the values.
+import { asciiDigits } from './digits.js';
 import type { LineChanges } from './lines.js';
 import type { CartPatch, Line, LineItemAdd, Problem } from './types.js';
 
@@ -39,7 +40,8 @@ function groupOf(form: FormFields, group: string): Record<string, string> | unde
 function quantityOf(form: FormFields, fallback: number): number {
   const text = fieldOf(form, 'quantity');
   if (text === undefined) return fallback;
-  return /^\d+$/.test(text.trim()) ? Number(text) : NaN;
+  const digits = asciiDigits(text).trim();
+  return /^\d+$/.test(digits) ? Number(digits) : NaN;
 }
 
 function lineOf(form: FormFields): Line | undefined {

@@ -12,8 +12,9 @@ const { choiceFor, fieldsOf } = await internal('fields');
 const { defaultLabels, translated } = await internal('language');
 const { Model } = await internal('model');
 const { neighbors } = await internal('quantities');
+const { emailPattern, fitsPostalPattern } = await internal('validation');
 const { openCart } = await installed('cartd-client/shop');
-const { defaultTexts, describeMessage } = await installed('cartd-client/ui');
+const { defaultTexts, describeMessage, parseCartForm } = await installed('cartd-client/ui');
 const { cartd } = await startShop();
 
 const root = new URL('../../../', import.meta.url);
@@ -65,6 +66,35 @@ test('fields follow the country only as far as the page allows', () => {
   const region = (country, text) => choiceFor(fields('auto', country).find(({ name }) => name === 'region').choices, text);
   assert.deepEqual([region('US', 'california'), region('JP', 'Tokyo'), region('US', 'Bayern')], ['CA', '東京都', '']);
   for (const country of Object.keys(formats)) assert.match(names('auto', country), / name .*line1 /, country);
+});
+
+test('Indonesia has all 38 provinces', () => {
+  const { choices } = fieldsOf('auto', 'ID', JSON.parse(read('web/static/vendor/addresses.json')).ID, 'en').find(({ name }) => name === 'region');
+  assert.equal(new Set(choices.map(([value]) => value)).size, 38);
+  const values = ['Central Papua', 'Highland Papua', 'South Papua', 'Southwest Papua', 'West Papua'].map((name) => choiceFor(choices, name));
+  assert.deepEqual(values, ['Papua Tengah', 'Papua Pegunungan', 'Papua Selatan', 'Papua Barat Daya', 'Papua Barat']);
+});
+
+test('a postal code is doubted only if no way of writing it can be right', () => {
+  const patterns = JSON.parse(read('web/static/vendor/postal-codes.json'));
+  const fits = (text) => fitsPostalPattern(text.slice(3), patterns[text.slice(0, 2)]);
+  const right = ['FR 75001', 'FR 75 001', 'GB sw1a1aa', 'US 94103-1234', 'NL 1234ab', 'PL 00950', 'CH CH-8002', 'LU L-1111', 'LV 1050', 'LV LV-1050',
+    'JP 〒１００－０００１', 'EG ١١٥١١', 'IR ۱۱۹۳۶-۱۲۳۴۵', 'HK anything'];
+  assert.deepEqual(right.filter((text) => !fits(text)), []);
+  assert.deepEqual(['FR 7501', 'FR 750011', 'DE Berlin', 'US 94103-12', 'GB SW1A', 'NL 1234', 'LI 94851', 'RU Москва'].filter(fits), []);
+});
+
+test('an email needs the form that browsers require, with a domain in any script', () => {
+  const pattern = new RegExp(emailPattern.source, 'v'); // as in the attribute
+  const right = ['a@b', " o'neil+tea@shop-1.example ", 'ada@straße.example', 'ada@उदाहरण.भारत'];
+  assert.deepEqual(right.filter((email) => !pattern.test(email)), []);
+  const wrong = ['ada', 'ada@', '@shop.example', 'a da@shop.example', 'ada@shop,example', 'ada@shop..example', 'a@b@c', 'zoë@shop.example'];
+  assert.deepEqual(wrong.filter((email) => pattern.test(email)), []);
+});
+
+test("a form's quantity may be in Arabic or Persian digits", () => {
+  const quantityOf = (quantity) => parseCartForm(new URLSearchParams({ command: 'set', sku: 'MUG', quantity })).args[1];
+  assert.deepEqual(['٠١٢٣٤٥٦٧٨٩', '۰۱۲۳۴۵۶۷۸۹', '١x'].map(quantityOf), [123456789, 123456789, NaN]);
 });
 
 /** Opens a client as the elements do. The tab's `jwt` stands for its meta tag. */
@@ -138,6 +168,16 @@ test('a renewed token reaches the other tabs, but does not undo a logout', async
   assert.equal(await tab.jwt(), '');
   await tab.announce();
   assert.equal(await tab.jwt(), jwt);
+});
+
+test("a tab that follows another login knows that its page is someone else's", async () => {
+  const open = newBrowser();
+  const ada = open(() => newJWT('ada'));
+  await ada.jwt();
+  assert.ok(ada.matchesPage);
+  await open(() => '').jwt();
+  assert.equal(await ada.jwt(), '');
+  assert.ok(!ada.matchesPage);
 });
 
 test('a new token for each request causes no further requests', async () => {

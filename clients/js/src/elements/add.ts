@@ -1,4 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
+import { asciiDigits } from '../digits.js';
 import { findLine, isSavedForLater, savedForLater } from '../lines.js';
 import { lineKey } from '../overlay.js';
 import { describeProblem } from '../texts.js';
@@ -137,7 +138,7 @@ export class AddElement extends CartdElement {
       const value = fields.getAll(name).filter(Boolean).join(', '); // Checkboxes can share a name.
       if (name.startsWith(optionPrefix) && value) options[name.slice(optionPrefix.length)] = value;
     });
-    return { sku: `${valueOf('sku') ?? ''}`, quantity: Number(valueOf('quantity') ?? 1), options };
+    return { sku: `${valueOf('sku') ?? ''}`, quantity: Number(asciiDigits(`${valueOf('quantity') ?? 1}`)), options };
   }
 
   #preview(): Preview {

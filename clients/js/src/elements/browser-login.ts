@@ -69,6 +69,11 @@ export class BrowserLogin {
     return this.#current === undefined;
   }
 
+  /** Whether the browser's shopper is the one for whom this page was rendered. A tab follows logins in other tabs. */
+  get matchesPage(): boolean {
+    return identityOf(this.#own) === identityOf(this.#current);
+  }
+
   /** Looks for a login or logout. If that fails, the next request tries again. */
   check = (): void => void this.jwt('check').catch(() => {});
 

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { shopFields } from './controls.js';
+import { shopFields, type Control } from './controls.js';
 import { Details } from './details.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
@@ -8,15 +8,20 @@ import { noticesView } from './messages.js';
 import { outcomeView } from './outcome.js';
 import { codesView, sumsView } from './summary.js';
 
+/** The space that a field needs above the pinned button, for its error or to expand, in px. */
+const minClearance = 48;
+
 /** <cartd-cart> is the whole cart, as a drawer or, with the attribute `inline`, as a block in the page. */
 export class CartElement extends CartdElement {
-  static observedAttributes = ['billing-address', 'checkout-url', 'countries', 'fields', 'inline', 'pay', 'saved-for-later'];
+  static observedAttributes = ['billing-address', 'checkout-url', 'countries', 'default-country', 'default-email', 'fields', 'inline', 'pay', 'saved-for-later'];
 
   #details?: Details;
   /** Whether the drawer has been opened. It has no contents before. */
   #opened = false;
   /** Whether the shopper has asked for the drawer's form. */
   #expanded = false;
+  /** The code that the last press of the main button has applied, or ''. */
+  #appliedCode = '';
 
   get inline(): boolean {
     return this.hasAttribute('inline');
@@ -59,8 +64,8 @@ export class CartElement extends CartdElement {
     this.model.notify();
   }
 
-  attributeChangedCallback(): void {
-    this.#details = undefined;
+  attributeChangedCallback(name?: string): void {
+    if (!name?.startsWith('default-')) this.#details = undefined;
     this.#readURL();
     this.model.notify();
   }
@@ -70,11 +75,11 @@ export class CartElement extends CartdElement {
     const showsOutcome = this.#showsOutcome;
     if (!showsOutcome) this.model.startQuoting();
 
-    const { lines, quote, language: { label, money, code, translation } } = this.model;
+    const { lines, language: { label, code, translation } } = this.model;
     const lang = translation ? code : nothing;
     // A cart that was emptied starts over.
     if (!lines.length || showsOutcome) this.#expanded = false;
-    const title = this.#expanded || showsOutcome ? label('checkout', {}, 'heading') : label('cart');
+    const title = this.#expanded ? label('checkout', {}, 'heading') : label(showsOutcome ? 'order' : 'cart');
     const heading = html`<h2 part="heading" id="heading" tabindex="-1">${title}</h2>`;
     const contents = showsOutcome ? outcomeView(this.model, this) : lines.length ? this.#contentsView() : this.#emptyView();
     if (this.inline) {
@@ -88,7 +93,7 @@ export class CartElement extends CartdElement {
       <dialog part="panel" class="panel" lang=${lang} ?data-checkout=${this.#expanded} aria-labelledby="heading" @close=${this.#onClose} @mousedown=${this.#closeFromBackdrop}>
         <div part="header" class="header">
           ${heading}
-          <span class="price" ?hidden=${!this.#expanded}>${money(quote?.total)}</span>
+          ${this.#expanded ? this.#totalView() : nothing}
           <button part="close" class="close" aria-label=${label('close')} @click=${this.close}>${icon('close')}</button>
         </div>
         ${contents}
@@ -120,22 +125,38 @@ export class CartElement extends CartdElement {
     const sells = this.matches('[checkout-url], [pay]');
     const expanded = this.inline || this.#expanded || this.#details.empty;
     const showsForm = sells && expanded;
+    const pinsButton = showsForm && this.#details.auto;
+    const button = this.#buttonView({ sells, expanded });
+    const showsCodeNotice = model.cart.discount_codes?.includes(this.#appliedCode);
     return html`
       <div class="contents">
-        <div class="body">
+        <div class="body" @focusin=${this.#uncover}>
           ${linesView(model)}
           ${codesView(model)}
+          <div aria-live="polite">${showsCodeNotice ? html`<p part="message info" class="message">${model.language.label('code_added')}</p>` : nothing}</div>
           ${this.#expanded ? nothing : savedView(model)}
-          ${showsForm ? html`<form id="order" @submit=${this.#pay}>${this.#details.view()}</form><slot name="fields"></slot>` : nothing}
+          ${showsForm ? this.#formView(this.#details) : nothing}
         </div>
         <div part="footer" class="footer">
           ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total })}
           ${showsForm && !this.#details.empty ? goodsView(model) : nothing}
           ${sumsView(model)}
-          ${this.#buttonView({ sells, expanded })}
+          ${pinsButton ? html`<div class="track"><div part="order-bar" class="bar">${this.#totalView()}${button}</div></div>` : button}
           <slot name="footer"></slot>
         </div>
       </div>`;
+  }
+
+  /** Repeats the total where it stays in view during the checkout. */
+  #totalView(): TemplateResult {
+    return html`<span class="price" translate="no">${this.model.language.money(this.model.quote?.total)}</span>`;
+  }
+
+  #formView(details: Details): TemplateResult {
+    return html`
+      <form id="order" ?novalidate=${details.auto} @submit=${this.#pay}>${details.view()}</form>
+      <slot name="fields" @input=${this.update}></slot>
+      ${details.shopErrorsView()}`;
   }
 
   #buttonView({ sells, expanded }: { sells: boolean; expanded: boolean }): TemplateResult | undefined {
@@ -154,14 +175,23 @@ export class CartElement extends CartdElement {
   async #expand(): Promise<void> {
     this.#expanded = true;
     this.model.addedLine = undefined;
+    const appliedCode = this.#applyTypedCode();
     await this.update();
-    this.#find('#order')?.scrollIntoView();
+    this.#find(appliedCode ? '.codes' : '#order')?.scrollIntoView();
     const next = this.#find('#order :is(input, select):invalid') ?? this.#find('[form=order]');
     next?.focus();
   }
 
   async #pay(event: SubmitEvent): Promise<void> {
     event.preventDefault();
+    const appliedCode = this.#applyTypedCode();
+    const control = this.#details?.auto ? this.#details.check(event.target as HTMLFormElement) : undefined;
+    // The shopper must see what the code has done before paying.
+    if (control || appliedCode) {
+      await this.update();
+      control?.focus();
+      return (control ?? this.#find('.codes'))?.scrollIntoView({ block: 'center' });
+    }
     const own = shopFields(this);
     if (!own) return;
     const total = this.model.quote?.total;
@@ -170,6 +200,23 @@ export class CartElement extends CartdElement {
     await this.model.pay(url, total, own, this.getAttribute('target'));
     await this.update();
     this.#showProblem();
+  }
+
+  /** Applies a code that is still in its field, and returns it. */
+  #applyTypedCode(): string {
+    const field = this.#find('.codes [name=code]') as Control;
+    this.#appliedCode = field.value.trim();
+    if (this.#appliedCode) field.form!.requestSubmit();
+    return this.#appliedCode;
+  }
+
+  /** Moves the control in use out from under the pinned button. A clicked checkbox must stay where it is until the click ends. */
+  #uncover(event: FocusEvent): void {
+    const control = event.target as Control;
+    const bar = this.#find('.bar');
+    if (!bar || getComputedStyle(bar).position !== 'sticky' || !control.matches(':focus-visible')) return;
+    const clearance = bar.getBoundingClientRect().top - control.getBoundingClientRect().bottom;
+    if (clearance < minClearance) control.scrollIntoView({ block: 'center' });
   }
 
   #showProblem(): void {

@@ -79,13 +79,22 @@ export function foreignControls(form: HTMLFormElement, add: Element): Control[] 
   return foreign.filter((control) => !borrowed.includes(control));
 }
 
-/**
- * Returns the shop's own fields in a <cartd-cart>, or undefined after reporting one that is invalid. Controls in other slots
- * may have nothing to do with the checkout.
- */
-export function shopFields(cart: Element): Entry[] | undefined {
+/** Returns the shop's own controls in a <cartd-cart>. Controls in other slots may have nothing to do with the checkout. */
+export function shopControls(cart: Element): Control[] {
   const belongs = (control: Control) => control.closest('cartd-cart > [slot=fields]') && !control.closest('[form], cartd-cart form');
-  const controls = findAll<Control>(cart, controlSelector).filter(belongs);
+  return findAll<Control>(cart, controlSelector).filter(belongs);
+}
+
+/** Returns the text of a control's label, without the options of a list. A radio button has that of its group. */
+export function titleOf(control: Control): string {
+  const label = control.type === 'radio' ? control.closest('fieldset')?.querySelector('legend') : control.labels?.[0];
+  const texts = Array.from(label?.childNodes ?? [], (node) => (node.contains(control) ? '' : node.textContent));
+  return control.ariaLabel ?? texts.join('').trim();
+}
+
+/** Returns the values of the shop's own controls, or undefined after reporting one that is invalid. */
+export function shopFields(cart: Element): Entry[] | undefined {
+  const controls = shopControls(cart);
   if (!reportValidity(controls)) return undefined;
   return controls.flatMap(entriesOf).filter(([name]) => !reservedName.test(name));
 }

@@ -2,41 +2,63 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { repeat } from 'lit-html/directives/repeat.js';
+import { asciiDigits } from '../digits.js';
+import { render } from '../texts.js';
 import type { CartPatch } from '../types.js';
 import type { Control } from './controls.js';
 import { countriesOf } from './countries.js';
 import { autocomplete, choiceFor, fieldsOf, inAddress, isAuto, type Choice, type Field, type Name } from './fields.js';
 import { icon } from './icons.js';
 import type { Model } from './model.js';
+import { emailPattern, faultView, fitsPostalPattern, type Fault } from './validation.js';
 
-const inputTypes: Partial<Record<Name, string>> = { email: 'email', phone: 'tel' };
+/** The value of the choice for a region that the list lacks. It is never saved. */
+const unlisted = '*';
 
 /** The fields that only some countries have. */
 const regional: Name[] = ['postal_code', 'city', 'region'];
 
+/** Returns the value for a field that the cart lacks, if there is one. */
+export type Defaults = (name: Name) => string | false | null | undefined;
+
 export class Fieldset {
+  /** Whether the last attempt to order had errors. Until then, an empty field is not one. */
+  showsErrors = false;
   readonly #model: Model;
   readonly #kind: 'shipping' | 'billing';
   readonly #list: string | null;
   readonly #countries: Choice[];
+  /** The defaults of the automatic form, or false in any other. Only that form shows errors, and collapses fields. */
+  readonly #auto: Defaults | false;
   /** Input that no node has accepted yet. It survives rejections, and changes from other tabs. */
   readonly #drafts = new Map<Name, string>();
+  /** The fields that the shopper has changed. They no longer have a default. */
+  readonly #edited = new Set<Name>();
+  /** The fields that have had the focus. They do not collapse again, which would move the target of a click. */
+  readonly #visited = new Set<Name>();
+  /** The field whose input is unfinished. */
+  #typing?: Name;
+  /** Whether the shopper has chosen to type a region instead of taking one from the list. */
+  #typesRegion = false;
+  /** The last country and postal code at which an order has stopped. */
+  #questioned?: string;
   #cartId?: string;
   /** The previous country's fields, which stay for a moment, because autofill may be about to fill them. */
   #held?: Field[];
 
   /** The lists are the attributes `fields` and `countries`. */
-  constructor(model: Model, kind: 'shipping' | 'billing', list: string | null, countries: string | null) {
+  constructor(model: Model, kind: 'shipping' | 'billing', list: string | null, countries: string | null, auto: Defaults | false) {
     this.#model = model;
     this.#kind = kind;
     this.#list = list;
+    this.#auto = auto;
     this.#countries = countriesOf(countries, model.language.locale);
     if (isAuto(list)) model.loadAddressFormats();
   }
 
   get fields(): Field[] {
     const { addressFormats: formats, language } = this.#model;
-    const country = this.#entered('country');
+    const country = this.entered('country');
     // No field needs to move later if all countries on offer have the same.
     const first = formats[this.#countries[0][0]];
     const uniform = !first?.regions && this.#countries.every(([code]) => formats[code]?.fields === first?.fields);
@@ -48,7 +70,12 @@ export class Fieldset {
 
   view(): TemplateResult {
     const { cart, language } = this.#model;
-    if (this.#cartChanged) this.#drafts.clear();
+    if (this.#cartChanged) {
+      this.#drafts.clear();
+      this.#edited.clear();
+      this.#typesRegion = false;
+      this.showsErrors = false;
+    }
     this.#cartId = cart.id;
 
     const { fields } = this;
@@ -60,12 +87,30 @@ export class Fieldset {
       </fieldset>`;
   }
 
+  controlName(name: Name): string {
+    return this.#kind === 'billing' ? `billing_${name}` : name;
+  }
+
+  entered(name: Name): string {
+    if (name === 'country' && this.#countries.length === 1) return this.#countries[0][0];
+    const preset = (this.#auto && !this.#edited.has(name) && this.#auto(name)) || '';
+    return this.#drafts.get(name) ?? (this.#stored(name) || (name === 'country' ? choiceFor(this.#countries, preset) : preset));
+  }
+
+  /** Reports whether the order must stop at a doubtful postal code. It stops once, so a second attempt overrules the warning. */
+  askAboutPostalCode(): boolean {
+    const previous = this.#questioned;
+    this.#typing = undefined;
+    this.#questioned = this.entered('country') + this.entered('postal_code');
+    return this.#questioned !== previous && this.fields.some((field) => this.#faultOf(field));
+  }
+
   /** Saves those of the chosen fields that differ from the cart. An address waits for its country. */
   async save(chosen: (name: Name) => boolean = () => true): Promise<void> {
     if (this.#cartChanged) return;
-    const country = this.#entered('country');
+    const country = this.entered('country');
     const values = new Map(isAuto(this.#list) ? regional.map((name) => [name, '']) : []);
-    for (const field of this.fields) values.set(field.name, field.name === 'country' ? country : this.#shown(field));
+    for (const field of this.fields) values.set(field.name, field.name === 'country' ? country : this.#valueOf(field));
 
     const address = `${this.#kind}_address` as const;
     const sent = new Map<Name, string | undefined>();
@@ -74,10 +119,10 @@ export class Fieldset {
       const waits = inAddress(name) && !country;
       if (waits || !chosen(name)) continue;
       sent.set(name, this.#drafts.get(name));
-      if (value.trim() === this.#stored(name)) continue;
+      if (value === this.#stored(name)) continue;
       // An update replaces the whole address, so it starts from the cart's, which may have fields that the form lacks.
       if (inAddress(name)) changes[address] ??= { ...this.#model.cart[address], country };
-      Object.assign(inAddress(name) ? changes[address]! : changes, { [name]: value.trim() || null });
+      Object.assign(inAddress(name) ? changes[address]! : changes, { [name]: value || null });
     }
     if (!Object.keys(changes).length) return;
 
@@ -98,28 +143,58 @@ export class Fieldset {
     return (inAddress(name) ? cart[`${this.#kind}_address`]?.[name] : cart[name]) ?? '';
   }
 
-  #entered(name: Name): string {
-    if (name === 'country' && this.#countries.length === 1) return this.#countries[0][0];
-    return this.#drafts.get(name) ?? this.#stored(name);
+  /** Reports whether a list's value is typed instead, now or in an earlier visit. */
+  #isUnlisted({ name, choices }: Field): boolean {
+    if (name !== 'region' || !choices) return false;
+    const saved = !this.#drafts.has(name) && this.#stored(name);
+    return this.#typesRegion || (!!saved && !choiceFor(choices, saved));
   }
 
-  #shown({ name, choices }: Field): string {
-    return choices ? choiceFor(choices, this.#entered(name)) : this.#entered(name);
+  /** Returns a field's value as it is saved. */
+  #valueOf(field: Field): string {
+    const { name, choices } = field;
+    const text = this.entered(name).trim();
+    if (choices) return choiceFor(choices, text) || (this.#isUnlisted(field) ? text : '');
+    return name === 'postal_code' || name === 'phone' ? asciiDigits(text) : text;
+  }
+
+  #faultOf(field: Field): Fault | undefined {
+    const { language, postalPatterns } = this.#model;
+    const { name, required } = field;
+    const value = this.#valueOf(field);
+    const unfinished = name === this.#typing && !this.showsErrors;
+    if (!this.#auto || unfinished) return undefined;
+    if (!value) return required && this.showsErrors ? [language.label('required'), 'error'] : undefined;
+    if (name === 'email' && !emailPattern.test(value)) return [this.#emailRule, 'error'];
+    const doubtful = name === 'postal_code' && !fitsPostalPattern(value, postalPatterns[this.entered('country')]);
+    return doubtful ? [language.label('postal_code_doubtful'), 'warning'] : undefined;
+  }
+
+  get #emailRule(): string {
+    return render(['validation-failed.email'], {}, this.#model.language)!;
   }
 
   /** Handles both `input` and `change`, because some password managers dispatch only the latter. */
   #onEdit(name: Name, event: Event): void {
-    const { value, validity } = event.target as Control;
-    const changesFields = name === 'country' && isAuto(this.#list) && value !== this.#entered(name);
+    const { value, validity, type, name: controlName } = event.target as Control;
+    const changesFields = name === 'country' && isAuto(this.#list) && value !== this.entered(name);
     if (changesFields) this.#leaveCountry();
-    this.#drafts.set(name, value);
+    const choseUnlisted = type === 'select-one' && value === unlisted;
+    if (name === 'region') this.#typesRegion = choseUnlisted || controlName !== this.controlName(name);
+    this.#drafts.set(name, choseUnlisted ? '' : value);
+    this.#edited.add(name);
+    this.#typing = event.type === 'input' ? name : undefined;
     const deferred = this.#held && inAddress(name);
-    const ready = event.type === 'change' && !validity.typeMismatch && !deferred;
-    if (ready) void this.save(inAddress(name) ? inAddress : (other) => other === name);
+    const malformed = name === 'email' && validity.patternMismatch;
+    // A default email has no event of its own, and the quote endpoint may be waiting for it.
+    const chosen = (other: Name) => other === name || (inAddress(other) ? inAddress(name) : !this.#drafts.has(other));
+    if (!this.#typing && !malformed && !deferred) void this.save(chosen);
+    if (isAuto(this.#list)) this.#model.notify();
   }
 
   #leaveCountry(): void {
-    if (this.#entered('country')) this.#drafts.set('region', ''); // CA is California, but also Cagliari.
+    if (this.entered('country')) this.#drafts.set('region', ''); // CA is California, but also Cagliari.
+    this.#typesRegion = false;
     this.#held = this.fields;
     setTimeout(() => {
       this.#held = undefined;
@@ -128,26 +203,46 @@ export class Fieldset {
     });
   }
 
-  #fieldView(field: Field): TemplateResult {
+  /** @param suffix is set for the text field that follows a list of regions */
+  #fieldView(field: Field, suffix = ''): TemplateResult {
     const { name, required, variant, choices } = field;
     const { label } = this.#model.language;
-    const title = label(name, {}, variant);
-    const shown = this.#shown(field);
-    const controlName = this.#kind === 'billing' ? `billing_${name}` : name;
+    const title = suffix ? label('other_named', { name: label(name, {}, variant) }) : label(name, {}, variant);
+    const hasTextField = this.#isUnlisted(field);
+    const text = this.entered(name);
+    const chosen = hasTextField ? unlisted : this.#valueOf(field);
+    const options = choices && [['', ''], ...choices, ...(name === 'region' ? [[unlisted, label('other')]] : [])];
+    const controlName = this.controlName(name) + suffix;
     // Browsers fill one group at a time, so the email is in the address's group.
-    const tokens = autocomplete[name] ? `${this.#kind} ${autocomplete[name]}` : 'off';
-    const onEdit = (event: Event) => this.#onEdit(name, event);
-    const control = choices ? html`
-      <select part="input" name=${controlName} autocomplete=${tokens} ?required=${required}>
-        ${[['', ''], ...choices].map(([value, text]) => html`<option value=${value} .selected=${live(value === shown)}>${text}</option>`)}
+    const tokens = autocomplete[name] && !suffix ? `${this.#kind} ${autocomplete[name]}` : 'off';
+    const fault = hasTextField ? undefined : this.#faultOf(field);
+    const faultId = fault && `${controlName}-fault`;
+    const invalid = fault?.[1] === 'error' || nothing;
+    const forEmail = (value: string) => (name === 'email' ? value : nothing);
+    const pattern = name === 'email' ? emailPattern.source : required ? '.*\\S.*' : nothing;
+    const control = options ? html`
+      <select part="input" name=${controlName} autocomplete=${tokens} ?required=${required} aria-invalid=${invalid} aria-describedby=${faultId ?? nothing}>
+        ${options.map(([value, text]) => html`<option value=${value} .selected=${live(value === chosen)}>${text}</option>`)}
       </select>
       ${icon('chevron')}` : html`
-      <input part="input" name=${controlName} autocomplete=${tokens} ?required=${required} type=${inputTypes[name] ?? 'text'}
-        pattern=${required ? '.*\\S.*' : nothing} .value=${live(shown)}>`;
+      <input part="input" name=${controlName} autocomplete=${tokens} ?required=${required} aria-invalid=${invalid} aria-describedby=${faultId ?? nothing}
+        type=${name === 'phone' ? 'tel' : 'text'} inputmode=${forEmail('email')} autocapitalize=${forEmail('none')} spellcheck=${forEmail('false')}
+        pattern=${pattern} title=${this.#auto ? nothing : forEmail(this.#emailRule)} .value=${live(text)}>`;
+
+    // A collapsed field shows only its label. It stays in the tab order, where browsers also fill it.
+    const isExtra = !!this.#auto && !required && !regional.includes(name);
+    const collapsed = isExtra && !text && !this.#visited.has(name);
+    const onEdit = (event: Event) => this.#onEdit(name, event);
+    const onFocus = () => {
+      this.#visited.add(name);
+      if (collapsed) this.#model.notify();
+    };
     return html`
-      <label part="field field-${name}" class="field ${name}" @input=${onEdit} @change=${onEdit}>
+      <label part="field field-${name}" class="field ${name}" ?data-collapsed=${collapsed} @input=${onEdit} @change=${onEdit} @focusin=${onFocus}>
         <span>${required ? title : label('optional', { name: title })}</span>
         ${control}
-      </label>`;
+        ${fault && faultView(fault, faultId)}
+      </label>
+      ${hasTextField ? this.#fieldView({ name, required, variant }, '_other') : nothing}`;
   }
 }

@@ -33,9 +33,13 @@ export const defaultLabels = {
 
   code: 'Discount code',
   apply: 'Apply',
+  code_added: 'We have added your code. Check the total before you pay.',
 
   details: 'Your details',
   optional: '{name} (optional)',
+  required: 'This field is required.',
+  other: 'Other',
+  other_named: '{name} (other)',
   email: 'Email',
   name: 'Full name',
   company: 'Company',
@@ -46,6 +50,7 @@ export const defaultLabels = {
   'postal_code.eircode': 'Eircode',
   'postal_code.pin': 'PIN code',
   'postal_code.zip': 'ZIP code',
+  postal_code_doubtful: 'This code looks wrong. If it is right, you can continue.',
   city: 'City',
   'city.district': 'District',
   'city.suburb': 'Suburb',
@@ -64,6 +69,7 @@ export const defaultLabels = {
   separate_billing: 'Use a separate billing address',
   billing: 'Billing address',
   shipping: 'Shipping',
+  choose_shipping: 'Choose a shipping option.',
   free: 'Free',
 
   subtotal: 'Subtotal',
@@ -89,6 +95,7 @@ export const defaultLabels = {
   continue_payment: 'Continue payment',
   check_again: 'Check again',
   back: 'Back to cart',
+  order: 'Your order',
   thanks: 'Thank you for your order',
   order_number: 'Order number:',
 };

@@ -1,6 +1,7 @@
 // Renders the cart's lines.
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
+import { asciiDigits } from '../digits.js';
 import { isSavedForLater, quotedLines, savedForLater, type QuotedLine } from '../lines.js';
 import { lineKey } from '../overlay.js';
 import { icon } from './icons.js';
@@ -80,7 +81,7 @@ function stepperView(model: Model, line: QuotedLine, name: string): TemplateResu
   const decrease = () => model.run((client) => client.decrement(line, quantity - lower), name);
   const set = (event: Event) => {
     const input = event.target as HTMLInputElement;
-    const typed = input.value.normalize('NFKC').trim();
+    const typed = asciiDigits(input.value.normalize('NFKC')).trim();
     input.value = `${quantity}`; // The field changes only with the cart.
     if (/^\d+$/.test(typed)) void model.run((client) => client.set(line, Number(typed)), name);
   };

@@ -19,6 +19,7 @@ import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
 import { Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
+import type { PostalPatterns } from './validation.js';
 
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
   /** The `ID.TOKEN` from a reminder link. It opens that cart, unless the browser's own cart has lines. */
@@ -53,6 +54,7 @@ export class Model extends EventTarget {
   /** The rules from the last quote, which also apply while there is none. */
   quantityRules?: QuantityRule[];
   addressFormats: AddressFormats = {};
+  postalPatterns: PostalPatterns = {};
   awaitsTranslation = false;
   /** Whether the nodes reject the customer's JWT. */
   loginExpired = false;
@@ -73,7 +75,7 @@ export class Model extends EventTarget {
   #cartId?: string;
   /** The last `selection` that the client was given. */
   #selected?: LineFilter;
-  #loadingFormats?: Promise<void>;
+  #loadsFormats = false;
   #leaving?: ReturnType<typeof setTimeout>;
 
   constructor(options: ElementOptions) {
@@ -169,10 +171,10 @@ export class Model extends EventTarget {
   }
 
   loadAddressFormats(): void {
-    this.#loadingFormats ??= loadData<AddressFormats>(this.options.url, 'addresses').then((formats) => {
-      this.addressFormats = formats;
-      this.notify();
-    });
+    if (this.#loadsFormats) return;
+    this.#loadsFormats = true;
+    void loadData<AddressFormats>(this.options.url, 'addresses').then((formats) => (this.addressFormats = formats)).then(this.notify);
+    void loadData<PostalPatterns>(this.options.url, 'postal-codes').then((patterns) => (this.postalPatterns = patterns)).then(this.notify);
   }
 
   /**

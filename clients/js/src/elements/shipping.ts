@@ -1,9 +1,10 @@
 // The choice of a shipping option.
-import { html, type TemplateResult } from 'lit-html';
+import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Quote } from '../types.js';
 import type { Model } from './model.js';
+import { faultView } from './validation.js';
 
 /** Returns the listed option that `chosen` stands for. As in a node, `locker:4711` is `locker` if that amount is charged. */
 function listedOption({ shipping_options, adjustments }: Quote, chosen = ''): string | undefined {
@@ -18,13 +19,15 @@ export function onlyOption({ shipping_options: [first, second] }: Quote, chosen 
   return first && !second && !`${chosen}:`.startsWith(`${first.id}:`) ? first.id : undefined;
 }
 
-export function shippingView(model: Model): TemplateResult {
+/** @param showsErrors is set once the shopper has tried to order */
+export function shippingView(model: Model, showsErrors: boolean): TemplateResult {
   const { cart, quote, language } = model;
   const options = quote?.shipping_options ?? [];
   const chosen = quote && listedOption(quote, cart.shipping_option ?? '');
   const choose = (id: string) => model.run((client) => client.update({ shipping_option: id }));
+  const missing = showsErrors && options.length && !chosen;
   return html`
-    <fieldset part="shipping" ?hidden=${!options.length}>
+    <fieldset part="shipping" ?hidden=${!options.length} aria-describedby=${missing ? 'shipping-fault' : nothing}>
       <legend>${language.label('shipping')}</legend>
       ${repeat(options, ({ id }) => id, ({ id, label, amount }) => html`
         <label part="option" class="choice option">
@@ -32,5 +35,6 @@ export function shippingView(model: Model): TemplateResult {
           <span>${language.shopText(label)}</span>
           <span class="price">${amount.amount ? language.money(amount) : language.label('free')}</span>
         </label>`)}
+      ${missing ? faultView([language.label('choose_shipping'), 'error'], 'shipping-fault') : nothing}
     </fieldset>`;
 }

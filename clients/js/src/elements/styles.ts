@@ -56,8 +56,18 @@ legend, h3 { margin-bottom: .6em; font-size: 1em; font-weight: 600; }
 .field span { color: var(--_muted); font-size: .875em; }
 .field :is(input, select) { width: 100%; height: 2.75em; padding: 0 .75em; border: 1px solid var(--_edge); background: var(--_background); outline-offset: -1px; }
 .field select { appearance: none; padding-inline-end: 2em; text-overflow: ellipsis; }
-.field svg { position: absolute; inset-inline-end: .6em; bottom: .75em; pointer-events: none; }
-.field :user-invalid { border-color: var(--_error); outline-color: var(--_error); }
+.field svg { position: absolute; grid-area: 2 / 1 / 3; inset-inline-end: .6em; bottom: .75em; pointer-events: none; }
+.field :is(:user-invalid, [aria-invalid]) { border-color: var(--_error); outline-color: var(--_error); }
+.field:dir(rtl) input { unicode-bidi: plaintext; text-align: right; }
+:is(.email, .postal_code, .tax_id) input { direction: ltr; }
+.fields:has(.fault) { align-items: start; }
+.fault { display: block; margin-top: .2em; font-size: .875em; }
+.fault.error { color: var(--_error); }
+.fault.warning { padding-inline-start: .6em; border-inline-start: 3px solid #c77700; }
+[data-collapsed] { cursor: pointer; }
+[data-collapsed] span { padding: .2em 0; text-decoration: underline; text-underline-offset: .2em; }
+[data-collapsed] span::before { content: '+'; display: inline-block; width: 1em; }
+.field[data-collapsed] input { position: absolute; height: 100%; clip-path: inset(50%); }
 .choice { display: flex; align-items: center; gap: .75em; min-height: 2.75em; margin-top: .5em; cursor: pointer; }
 .choice + fieldset { margin-top: 1em; }
 .option { padding: .75em; border: 1px solid var(--_line); border-radius: var(--_radius); }
@@ -125,9 +135,19 @@ dialog[open], dialog .contents { display: flex; flex: 1; flex-direction: column;
 dialog::backdrop { background: #0007; }
 dialog .notices :is(.message, button) { margin: 0 0 .9em; }
 dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
-.header .price { padding: 0 .5em; font-weight: 600; }
+:is(.header, .bar) .price { padding: 0 .5em; font-weight: 600; }
 @media (min-height: 560px) {
   dialog:not([data-checkout]) .body { flex: 1 0 12em; overflow-y: auto; overscroll-behavior: contain; }
+}
+/* A sticky element cannot leave its parent, so the track reaches up over the whole form. */
+.track { margin: -9999em -1.25em -.75em; pointer-events: none; }
+.track::before { content: ''; display: block; height: 9999em; }
+.bar { bottom: 0; display: flex; align-items: center; gap: .5em; padding: .75em 1.25em; background: var(--_tint); pointer-events: auto; }
+.footer .bar .primary { margin: 0; }
+dialog .bar .price { display: none; }
+.contents:has(.bar) .message { scroll-margin-bottom: 6em; }
+@media (min-height: 400px) {
+  .bar { position: sticky; }
 }
 @media (prefers-reduced-motion: no-preference) {
   dialog[open] { animation: enter .25s ease-out; }
@@ -142,6 +162,8 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 .inline .notices button { margin-top: .6em; }
 @container (min-width: 46em) {
   .inline .contents { display: grid; grid-template-columns: 1fr 22em; align-items: start; }
+  .bar { position: static; background: none; }
+  .bar .price { display: none; }
   .inline .footer { position: sticky; top: 1em; margin: 1.1em; border: 0; border-radius: var(--_radius); }
 }`;
 
