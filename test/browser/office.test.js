@@ -241,7 +241,10 @@ inBrowser('a guest’s search, preview and erasure name the regions that were no
 inBrowser('abandoned carts are paged, and summed by currency', desktop, async (page) => {
   const line = { sku: 'TEA', unit_price: { amount: 500, currency: 'JPY' } };
   await backEnd('POST', '/v1/carts', { currency: 'USD' });
-  await Promise.all(Array.from({ length: 101 }, () => backEnd('POST', '/v1/carts', { currency: 'JPY', line_items: [line] })));
+  const saved = { sku: 'POT', unit_price: { amount: 7000, currency: 'JPY' }, metadata: { saved_for_later: 'true' } };
+  await backEnd('POST', '/v1/carts', { currency: 'JPY', line_items: [saved] });
+  const { body: mixed } = await backEnd('POST', '/v1/carts', { currency: 'JPY', line_items: [line, saved] });
+  await Promise.all(Array.from({ length: 100 }, () => backEnd('POST', '/v1/carts', { currency: 'JPY', line_items: [line] })));
   await page.clock.setFixedTime(Date.now() + 48 * 3_600_000);
 
   await signIn(page, keys.support, '#abandoned');
@@ -255,6 +258,12 @@ inBrowser('abandoned carts are paged, and summed by currency', desktop, async (p
   assert.ok(shown >= 101, `only ${shown} carts are listed`);
   await expectText(page.getByText('carts worth'), new RegExp(`¥${(shown * 500).toLocaleString('en')}$`));
   assert.equal(await page.getByText('$0.00').count(), 0, 'an empty cart is listed');
+  assert.equal(await page.getByText(/^¥(0|7,[05]00)$/).count(), 0, 'saved lines count');
+
+  await page.locator(`a[href$="${mixed.id}"]`).click();
+  await expectText(page.getByRole('region', { name: 'Lines' }), /Subtotal ¥500$/);
+  await expectText(page.getByRole('region', { name: 'Saved for later' }), /POT/);
+  await checkAccessibility(page, 'office-saved');
 });
 
 inBrowser('wrong keys, failed requests and a late sale are explained', desktop, async (page) => {

@@ -7,6 +7,7 @@ import { lineRow, Metadata, product, Shopper } from './contents.js';
 import { useLoad } from './loading.js';
 import { Obstacles } from './obstacles.js';
 import { Facts, Heading, link, Section, status, text, time } from './parts.js';
+import { isSaved, toBuy } from './saved.js';
 import { checkoutRow, Table } from './tables.js';
 
 /** @import { components } from '../vendor/cartd-client.js' */
@@ -31,15 +32,18 @@ function Details(/** @type {components['schemas']['Explanation']} */ { cart, lin
     const line = cart.line_items.find((line) => line.id === id);
     return { Product: line ? product(line) : text(sku), Explanation: text(sentence) };
   });
+  const { line_items: lines, subtotal } = toBuy(cart);
+  const saved = cart.line_items.filter(isSaved).map((line) => ({ Product: product(line), Quantity: line.quantity }));
   return html`
     <div class="record">
       <div>
         <${Section} title="Ordering"><${Obstacles} cart=${cart} /><//>
         <${Section} title="Lines">
-          ${cart.line_items.length === 0
+          ${lines.length === 0
             ? html`<p class="hint">The cart is empty.</p>`
-            : html`<${Table} rows=${cart.line_items.map(lineRow)} /><${Sums} subtotal=${cart.subtotal} adjustments=${[]} />`}
+            : html`<${Table} rows=${lines.map(lineRow)} /><${Sums} subtotal=${subtotal} adjustments=${[]} />`}
         <//>
+        ${saved.length > 0 && html`<${Section} title="Saved for later"><${Table} rows=${saved} /><//>`}
         ${explanations.length > 0 && html`<${Section} title="Why these quantities"><${Table} rows=${explanations} /><//>`}
       </div>
       <div class="side">

@@ -8,6 +8,7 @@ import { list } from './api.js';
 import { Failure, useAction, useLoad } from './loading.js';
 import { amount, Heading, link, text, time } from './parts.js';
 import { refresh } from './route.js';
+import { toBuy } from './saved.js';
 import { cartRow, shopper, Table } from './tables.js';
 
 /** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
@@ -93,7 +94,7 @@ function idleFilters(/** @type {string} */ period) {
 function describeValue(/** @type {Cart[]} */ carts) {
   /** @type {Map<string, number>} */
   const sums = new Map();
-  for (const { currency, subtotal } of carts) sums.set(currency, (sums.get(currency) ?? 0) + subtotal.amount);
+  for (const { subtotal } of carts.map(toBuy)) sums.set(subtotal.currency, (sums.get(subtotal.currency) ?? 0) + subtotal.amount);
   const amounts = [...sums].map(([currency, sum]) => money(sum, currency));
   return `${counted(carts.length, 'cart')} worth ${listed(amounts)}`;
 }
@@ -104,7 +105,7 @@ export function AbandonedCarts() {
   const choose = (/** @type {{ currentTarget: HTMLSelectElement }} */ event) => {
     idlePeriod.value = event.currentTarget.value;
   };
-  const hasItems = (/** @type {Cart} */ cart) => cart.total_quantity > 0;
+  const hasItems = (/** @type {Cart} */ cart) => toBuy(cart).total_quantity > 0;
   return html`
     <${Heading} title="Abandoned carts" about="Carts that still have items, longest idle first.">
       <label class="choice">

@@ -2,6 +2,7 @@
 // Tables of carts and checkouts.
 import { html } from '../vendor/html.js';
 import { amount, checkoutStatus, link, status, text, time } from './parts.js';
+import { toBuy } from './saved.js';
 
 /** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
 /** @import { ComponentChildren } from '../vendor/preact.js' */
@@ -31,8 +32,8 @@ export const cartRow = (/** @type {Cart} */ cart) => ({
   Shopper: shopper(cart),
   Changed: time(cart.updated_at),
   State: status(cart.state),
-  Items: cart.total_quantity,
-  Value: amount(cart.subtotal),
+  Items: toBuy(cart).total_quantity,
+  Value: amount(toBuy(cart).subtotal),
 });
 
 /** @returns {Row} */
