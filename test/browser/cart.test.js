@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { checkAccessibility, eventually, inBrowser } from './harness.js';
 import { expectText } from './shop.js';
-import { button, cartOf, desktop, expectCount, expectInView, expectTotal, fillDetails, goToBank, open, panel, payAtBank, smallPhone, withInline } from './static.js';
+import {
+  button, cartOf, desktop, expectCount, expectInView, expectTotal, field, fillDetails, goToBank, node, open, panel, payAtBank, script, smallPhone,
+  withDrawer, withInline,
+} from './static.js';
 
 const expectLines = (page, lines) => eventually(async () => {
   const { line_items } = await cartOf(page);
@@ -125,6 +128,7 @@ inBrowser('a line that is saved for later is not bought', desktop, async (page) 
     await expectText(page.locator('[part=saved]'), /Sencha/);
     await expectTotal(page, '€14.00');
     await expectCount(page, 1);
+    assert.doesNotMatch(await page.locator('[part=saved]').innerText(), /€/, 'no quote keeps the price of a saved line current');
   };
   await button(page, 'Add to cart').click();
   await button(page, 'Tea').click();
@@ -134,8 +138,10 @@ inBrowser('a line that is saved for later is not bought', desktop, async (page) 
   await expectTotal(page, '€23.50');
   await save();
   await button(page, 'Tea').click();
-  await expectTotal(page, '€33.00');
+  await expectTotal(page, '€23.50');
   await save();
+  await button(page, 'Increase quantity of Sencha, 100 g').click();
+  await eventually(async () => assert.equal(await field(page, 'Quantity of Sencha, 100 g').inputValue(), '2'));
   await checkAccessibility(page, 'elements-saved');
   await fillDetails(page, 'later@shop.example');
   await expectTotal(page, '€18.90');
@@ -157,5 +163,128 @@ inBrowser('an add clears the saved mark only on a page that has opted in', deskt
   await open(page, '<cartd-add sku="MUG">Add to cart</cartd-add><cartd-count saved-for-later></cartd-count>');
   assert.equal((await cartOf(page)).line_items[0].metadata.saved_for_later, 'true');
   await button(page, 'Add to cart').click();
-  await expectCount(page, 3);
+  await expectCount(page, 2);
+});
+
+/** Lets `change` edit each quote, given the cart. */
+const editQuotes = (page, change) => page.route('**/quote', async (route) => {
+  const response = await route.fetch();
+  const json = await response.json();
+  change(json.quote, json);
+  await route.fulfill({ response, json });
+});
+
+/** Replaces each text with an element, as page translators do, and marks it with «». */
+const translate = (page) => page.evaluate(() => {
+  const walk = (node) => {
+    if (node.matches?.('[translate=no], font')) return;
+    if (node instanceof Text && node.data.trim()) node.replaceWith(Object.assign(document.createElement('font'), { textContent: `«${node.data}»` }));
+    else for (const child of [...(node.shadowRoot?.childNodes ?? []), ...node.childNodes]) walk(child);
+  };
+  walk(document.body);
+});
+
+inBrowser('a translated page keeps its amounts, counts and messages current', desktop, async (page) => {
+  await editQuotes(page, (quote, cart) => quote.messages.push({ code: 'points', severity: 'info', detail: `You earn ${cart.total_quantity} points.` }));
+  await open(page, withInline);
+  await button(page, 'Add to cart').click();
+  for (const units of [1, 2, 3]) {
+    const amount = `€${14 * units}.00`;
+    if (units > 1) await button(page, 'Increase quantity of Stoneware mug').click();
+    await expectTotal(page, amount);
+    await expectCount(page, units);
+    await translate(page);
+    await expectText(page.locator('[part=badge]'), new RegExp(`^${units}$`));
+    await expectText(page.locator('[part=price]'), new RegExp(`^${amount}$`));
+    await expectText(page.locator('[part=footer]'), new RegExp(`«You earn ${units} points.» ${units} × «Stoneware mug» ${amount} «Subtotal» ${amount}`));
+  }
+  await page.unrouteAll({ behavior: 'wait' });
+});
+
+inBrowser('each refused product is named with its reason', { ...smallPhone, expected: /\b422\b/ }, async (page) => {
+  await open(page, `<cartd-add sku="KETTLE" preview-title="Pouring kettle" quiet>Kettle</cartd-add>${withDrawer}`);
+  await button(page, 'Kettle').click();
+  await page.getByText('sold out').waitFor();
+  await page.evaluate(async (node) => {
+    const cart = await (await import(`${node}/cartd.js`)).cart;
+    await Promise.allSettled(['OLD-1', 'HONEY', 'SENCHA', 'OLD-2'].map((sku) => cart.add({ sku })));
+  }, node);
+  await button(page, 'Add to cart').click();
+  await expectTotal(page, '€23.50');
+  assert.deepEqual(await panel(page).locator('[part~=error]').allInnerTexts(), [
+    'Sorry, that is sold out. (Pouring kettle)', 'Sorry, that is not for sale. (OLD-1)', 'The minimum quantity is 12. (HONEY)', 'Sorry, that is not for sale. (OLD-2)',
+  ]);
+  await checkAccessibility(page, 'elements-refusals');
+  await button(page, 'Remove Sencha, 100 g').click();
+  await expectText(panel(page).getByRole('alert'), /^$/);
+});
+
+inBrowser('a minimum order is shown before the form, and a missing address only with it', smallPhone, async (page) => {
+  await editQuotes(page, (quote) => quote.messages.push({ code: 'minimum_order', severity: 'error', detail: 'The minimum order is €20.' }));
+  const minimum = page.locator('[part~=error]', { hasText: 'The minimum order' });
+  await open(page, withDrawer);
+  await button(page, 'Add to cart').click();
+  await expectInView(minimum);
+  assert.doesNotMatch(await panel(page).innerText(), /Enter your details/);
+  await button(page, 'Check out').click();
+  await expectText(panel(page), /The minimum order is €20\. Your details .* Enter your details/);
+  await expectInView(minimum);
+  await checkAccessibility(page, 'elements-minimum');
+  await page.unrouteAll({ behavior: 'wait' });
+});
+
+inBrowser('equal adjustments share a row, and "sold out" looks like an error', desktop, async (page) => {
+  await editQuotes(page, (quote, { line_items: [{ id: line_item_id }] }) => {
+    const row = (type, label, amount, included) => ({ type, label, amount: { amount, currency: 'EUR' }, included });
+    quote.adjustments = [
+      row('tax', 'TVA', 100, true), row('tax', 'TVA', 30), row('fee', 'TVA', 1), row('tax', 'TVA', 200, true), row('tax', 'TVA', 40, false), row('shipping', 'Livraison', 0),
+    ];
+    quote.messages = [
+      { code: 'sales_limit_exceeded', severity: 'warning', detail: '', available: 0, line_item_id },
+      { code: 'closed', severity: 'error', detail: 'Fermé.' },
+      { code: 'ships_late', severity: 'info', detail: 'Lundi.' },
+    ];
+  });
+  await open(page, withInline, { head: script.replace('data-', 'data-language="fr" data-') });
+  await button(page, 'Add to cart').click();
+  await expectText(page.locator('[part=sums]'), /14,00 € [^€]*TVA[^€]* 3,00 € TVA 0,70 € TVA 0,01 € Livraison Sans frais Total/);
+  const colorOf = (severity) => page.locator(`[part~=${severity}]`).evaluate((message) => getComputedStyle(message).color);
+  assert.equal(await colorOf('warning'), await colorOf('error'));
+  assert.notEqual(await colorOf('warning'), await colorOf('info'));
+  await page.unrouteAll({ behavior: 'wait' });
+});
+
+inBrowser('a removal is announced', desktop, async (page) => {
+  await open(page, `<cartd-add sku="SENCHA" quiet>Tea</cartd-add>${withDrawer}`);
+  await button(page, 'Tea').click();
+  await button(page, 'Add to cart').click();
+  await field(page, 'Discount code').fill('WELCOME10');
+  await button(page, 'Apply').click();
+  // A screen reader announces only the changes of a region that was already there.
+  const region = await page.locator('[part=header] [aria-live]').elementHandle();
+  for (const [action, name] of [['Remove', 'WELCOME10'], ['Decrease quantity of', 'Sencha, 100 g'], ['Remove', 'Stoneware mug']]) {
+    await button(page, `${action} ${name}`).click();
+    await eventually(async () => assert.equal(await region.textContent(), `${name} was removed.`));
+  }
+});
+
+inBrowser('an add that was shown survives leaving the page on a busy machine', desktop, async (page) => {
+  await open(page, mug + '<cartd-count></cartd-count>');
+  await cartOf(page);
+  const devTools = await page.context().newCDPSession(page);
+  await devTools.send('Emulation.setCPUThrottlingRate', { rate: 4 });
+  await page.evaluate(async () => {
+    const [add, count] = Array.from(document.querySelectorAll('cartd-add, cartd-count'), (element) => element.shadowRoot);
+    const leaveIfShown = () => (add.querySelector('[data-added]') || !count.querySelector('[data-empty]')) && location.assign('/cart.html');
+    for (const root of [add, count]) new MutationObserver(leaveIfShown).observe(root, { subtree: true, attributes: true });
+
+    // A transaction keeps the client's write waiting for a while.
+    const { target } = await new Promise((resolve) => (indexedDB.open('keyval-store').onsuccess = resolve));
+    const store = target.result.transaction('keyval', 'readwrite').objectStore('keyval');
+    const hold = (requests) => requests && (store.get('').onsuccess = () => hold(requests - 1));
+    hold(500);
+    add.querySelector('button').click();
+  });
+  await page.waitForURL('/cart.html');
+  await expectCount(page, 1);
 });

@@ -27,6 +27,8 @@ func TestStaticShopWithOwnPayments(t *testing.T) {
 		" pay countries=", ` checkout-url="/pay" countries=`,
 		"--payment-url $shop/cartd/payment ", "",
 		"python3 backend/server.py", "python3 backend/own_server.py",
+		// The random test sells downloads, which need no address.
+		"    add_shipping(response,", "    if not cart[\"line_items\"][0][\"sku\"].startswith(\"EBOOK\"):\n        add_shipping(response,",
 	}
 	runStaticShop(t, []string{ownPayments}, changes, "own-payments", "elements", "availability", "cart", "checkout", "identity", "firefox")
 }

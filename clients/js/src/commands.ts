@@ -3,7 +3,7 @@ import type { CartClient } from './client.js';
 import type { Command, CurrentCart, CurrentLine, LineItemAdd, Preview, Problem } from './types.js';
 
 /** Returns a random UUID. `crypto.randomUUID` is unavailable over plain HTTP. */
-const uuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
+export const uuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
 
 /**
  * Copies a value through JSON. NaN and Infinity become strings, which a node rejects. JSON would turn them into null,
@@ -24,7 +24,7 @@ export function commands(submit: Submit) {
     const code = `${text ?? ''}`.trim();
     // These cannot be a segment of a URL's path: nothing, one or two dots, or half a surrogate pair.
     const unsendable = /^\.{0,2}$|\p{Cs}/u.test(code);
-    return issue({ type, code }, undefined, unsendable ? { type: '/problems/validation-failed', detail: 'This is not a discount code.' } : undefined);
+    return issue({ type, code }, undefined, unsendable ? { type: '/problems/validation-failed', detail: 'This is not a code.' } : undefined);
   };
 
   return {

@@ -46,8 +46,13 @@ const moveQueue = (snapshot: Snapshot) => (state: State) => {
 /**
  * Moves the client to `cart`, unless another tab has left the cart of `from` meanwhile. The sender then sees a new
  * round, discards its own response and starts over.
+ * @param more a further change, which is stored together with the move
  */
-export function moveTo(tab: Tab, from: State, cart: Cart, response: Response, more?: Partial<State>) {
-  const move: Change = (state) => (state.key?.id === from.key?.id ? { ...moveQueue({ cart, context: contextOf(response) })(state), ...more } : {});
+export function moveTo(tab: Tab, from: State, cart: Cart, response: Response, more?: Change) {
+  const move: Change = (state) => {
+    if (state.key?.id !== from.key?.id) return {};
+    const moved = moveQueue({ cart, context: contextOf(response) })(state);
+    return { ...moved, ...more?.(moved) };
+  };
   return tab.access(nextRound(move));
 }

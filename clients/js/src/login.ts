@@ -8,6 +8,7 @@ import { loggedOut, moveTo, peek, requestInit, type HeaderMap, type Identity } f
 import { openTimeout } from './open.js';
 import { editsOf, leaveCart, nextRound, pendingOf, reject, type Change, type State } from './queue.js';
 import { baseURL, closed, errorOf } from './request.js';
+import { keepInOrder } from './saved.js';
 import type { Tab } from './tab.js';
 import type { Cart, Fetch, MergeReport, Problem } from './types.js';
 
@@ -50,7 +51,7 @@ export function belongsToAnother({ cart: { id, customer_id }, owner }: State, cr
  */
 const abandonLogin = (from: State): Change => (state) => {
   if (state.key?.id !== from.key?.id) return {};
-  return leaveCart()({ ...state, ...reject([...from.queue, ...editsOf(state)], loggedOut)(state) });
+  return leaveCart()({ ...state, beforeMerge: undefined, ...reject([...from.queue, ...editsOf(state)], loggedOut)(state) });
 };
 
 export class Login implements Identity {
@@ -131,9 +132,9 @@ export class Login implements Identity {
   };
 
   async #asCustomer(url: string, init: RequestInit, customer: HeaderMap, state: State) {
-    const { key, queue, cart } = state;
+    const { key, queue } = state;
     const enter = (response: Response) => this.#enter(state, customer, response);
-    if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.request('GET', `/me/cart?currency=${cart.currency}`));
+    if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.#readCustomerCart(state));
     if (key?.token && init.method === 'GET') {
       const merged = await this.#merge(state);
       if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return enter(merged);
@@ -146,7 +147,24 @@ export class Login implements Identity {
     return response.status === 410 && (await peek(response)).merged_into ? enter(await this.#merge(state)) : response;
   }
 
-  async #merge({ key, context }: State) {
+  #readCustomerCart({ cart }: State) {
+    return this.request('GET', `/me/cart?currency=${cart.currency}`);
+  }
+
+  /**
+   * Stores the customer's lines, because the merged cart does not tell which of them were saved for later. They must outlast
+   * the page, which may be left during the merge. A refused read does not hold up the login.
+   */
+  async #recordCustomerLines(state: State) {
+    const { context, beforeMerge } = state;
+    if (beforeMerge?.context === context) return;
+    const { line_items } = await peek(await this.#readCustomerCart(state));
+    await this.#tab.access((now) => (now.key?.id === state.key?.id ? { beforeMerge: line_items && { context, line_items } } : undefined));
+  }
+
+  async #merge(state: State) {
+    const { key, context } = state;
+    await this.#recordCustomerLines(state);
     const merge = (cart_context?: string) => this.request('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
     const response = await merge(context || undefined);
     // Merge without the context if this node is behind. The guest's missing changes are merged later as late writes.
@@ -165,7 +183,11 @@ export class Login implements Identity {
     }
     this.#report = merge_report;
     this.#accepted = true;
-    await moveTo(this.#tab, from, cart, response, { owner });
+    await moveTo(this.#tab, from, cart, response, ({ beforeMerge, context, queue }) => {
+      const commands = keepInOrder(cart, from.key ? [from.cart, { ...beforeMerge }] : []);
+      const entries = commands.map((command) => ({ command, context, at: Date.now(), replays: [] }));
+      return { owner, beforeMerge: undefined, queue: [...entries, ...queue] };
+    });
     return response;
   }
 

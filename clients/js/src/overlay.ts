@@ -35,6 +35,7 @@ export function overlay(cart: Partial<CurrentCart>, entries: { command: Command;
     const { type, operation_id, quantity: units, ...item } = command;
     const line = { ...(preview && { unit_price: null, ...preview }), ...item, options: Object.fromEntries(entriesOf(item.options)), quantity: 0, ...lines.get(lineKey(item)) } as CurrentLine;
     const by = +(units ?? 1);
+    line.metadata &&= { ...line.metadata, ...item.metadata } as CurrentLine['metadata'];
     line.quantity = type === 'add' ? line.quantity + by : type === 'decrement' ? line.quantity - by : type === 'set' ? by : 0;
     line.subtotal = line.unit_price && { currency, amount: line.unit_price.amount * line.quantity };
     if (type === 'clear') lines.clear();

@@ -50,6 +50,8 @@ export interface State {
   given?: string;
   /** The customer cart's id, and the name that the credentials had for its customer. */
   owner?: { cart: string; subject?: string };
+  /** The customer cart's lines before a login's merge, and the guest cart's context at that time. */
+  beforeMerge?: { context: string; line_items: CurrentCart['line_items'] };
   /** The checkouts of a guest cart that were not canceled, latest first, and those among them that leave lines out. */
   checkouts?: { cart: string; ids: string[]; partial?: string[] };
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */

@@ -17,13 +17,12 @@ const pricedContentsOf = (cart: CurrentCart) => contentsOf(cart) + cart.line_ite
  * @param onChange called when there is a new quote
  */
 export function createQuotes(client: CartClient, request: Requester, saved: () => Promise<void>, onChange: () => void) {
-  let last: { quote: Quote; cart: Cart; contents: string } | undefined;
+  let last: { quote: Quote; cart: Cart } | undefined;
 
   /** Keeps a quote, unless the cart that it was computed for is not the one shown. */
   const accept = (quote: Quote, cart: Cart) => {
-    const contents = pricedContentsOf(cart);
-    if (contents !== pricedContentsOf(client.current)) return;
-    last = { quote, cart, contents };
+    if (pricedContentsOf(cart) !== pricedContentsOf(client.current)) return;
+    last = { quote, cart };
     onChange();
   };
 
@@ -31,7 +30,7 @@ export function createQuotes(client: CartClient, request: Requester, saved: () =
     accept,
 
     /** Returns the last quote if it belongs to `cart`. */
-    of: (cart: CurrentCart) => (last && last.contents === pricedContentsOf(cart) ? last.quote : undefined),
+    of: (cart: CurrentCart) => (last && pricedContentsOf(last.cart) === pricedContentsOf(cart) ? last.quote : undefined),
 
     /** Returns the last quote that was current, with the cart that it was computed for. */
     last: () => last,

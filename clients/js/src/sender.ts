@@ -99,7 +99,7 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       }
     }
     const tooOld = edit ? !recent(edit) : queue.length && expired(queue[0]);
-    if (tooOld) return settle(state, reject([pending[0]], { type: '/problems/command-expired', detail: 'This change expired before it was saved.' }));
+    if (tooOld) return settle(state, reject([pending[0]], { type: '/problems/command-expired', detail: 'This change expired.' }));
     if (edit && isStray(edit, key)) return settle(state, reject([edit], cartReplaced));
 
     stale = false;

@@ -11,6 +11,7 @@ import { open, withDefaults } from './open.js';
 import { Overload } from './overload.js';
 import { trackPurchases } from './purchases.js';
 import { nextRound } from './queue.js';
+import { addOrMoveBack } from './saved.js';
 import { createSelection, type QuoteOptions, type Selection } from './selection.js';
 import { Session, type SessionOptions } from './session.js';
 import { load, serialized } from './store.js';
@@ -73,6 +74,7 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
   // With `routes`, the server starts the new cart. Without `currency`, the client cannot.
   const purchases = !routes && currency ? trackPurchases(tab, identity.request) : undefined;
   return Object.assign(tab.client, checkouts({ ...tab, saved }, selection, identity.request, purchases), {
+    add: addOrMoveBack(tab),
     select: selection.select,
     selectedLines: selection.lines,
     updateLine: (line: Line, changes: LineChanges) => updateLine({ ...tab, saved }, identity.request, line, changes),

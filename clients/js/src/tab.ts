@@ -76,9 +76,9 @@ export function createTab(options: TabOptions) {
       throw error;
     }
     unstored.splice(0, count);
-    const before = state;
+    const changed = next.round !== state.round || pendingOf(next).length !== pendingOf(state).length;
     state = next;
-    if (state.round !== before.round || pendingOf(state).length !== pendingOf(before).length) announce();
+    if (changed) announce();
     return state;
   });
 
@@ -171,5 +171,5 @@ export function createTab(options: TabOptions) {
     });
   };
 
-  return { client, signal, quotes, access, saved, start };
+  return { client, signal, quotes, access, saved, start, submit };
 }

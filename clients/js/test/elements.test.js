@@ -232,6 +232,15 @@ test("the elements keep a page's own selection", async (t) => {
   assert.deepEqual(model.lines.map(({ sku }) => sku), ['MUG']);
 });
 
+test('an add moves back a line that another device has saved meanwhile', async (t) => {
+  const { model, cart } = await openModel(t);
+  model.views.add({ hasAttribute: () => true });
+  const { line_items: [{ id }] } = await cart.add({ sku: 'MUG', quantity: 2 });
+  await cartd.send(cart.key, 'PATCH', `/line-items/${id}`, { metadata: { saved_for_later: 'true' } });
+  await cart.add({ sku: 'MUG' });
+  assert.deepEqual(quantities({ line_items: model.lines }), { MUG: 2 });
+});
+
 test('the payment button takes no more from a gift card than was shown', async (t) => {
   const { model, cart } = await openModel(t);
   await Promise.all([cart.add({ sku: 'MUG' }), cart.applyCode('GIFT')]);

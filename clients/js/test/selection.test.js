@@ -1,5 +1,6 @@
 // Tests purchases of some lines, and a quote's own prices, in the browser client, the store and the server handler.
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { quantities, until } from './harness.js';
 import { longTimeouts, startShop } from './server-harness.js';
@@ -147,6 +148,27 @@ describe('the server handler', () => {
       assert.equal(await carts.get(), undefined);
     });
   }
+
+  test('an add moves a saved line back with the larger quantity, and counts once', async () => {
+    const { carts } = await guest();
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const { cart } = await carts.add({ ...mug, quantity: 2, ...savedForLater(false) }, { idempotencyKey: 'move-back' });
+      assert.deepEqual(quantities({ line_items: cart.line_items.filter(notSavedForLater) }), { MUG: 2, TEA: 1 });
+    }
+  });
+
+  test('a login keeps in the order what either cart was about to buy', async () => {
+    const [laptop, phone] = [await guest(), await guest()];
+    await phone.carts.updateLine(mug, savedForLater(false));
+    await phone.carts.updateLine(tea, savedForLater(true));
+    laptop.customer = phone.customer = randomUUID();
+    await laptop.carts.logIn();
+    phone.rendering = true; // The cookie keeps the guest cart, so each request merges again.
+    for (let request = 0; request < 2; request++) {
+      const { cart } = await phone.carts.get();
+      assert.deepEqual(quantities({ line_items: cart.line_items.filter(notSavedForLater) }), { MUG: 1, TEA: 1 });
+    }
+  });
 
   test('never takes an empty or ignored selection for all lines', async () => {
     const { carts } = await guest();

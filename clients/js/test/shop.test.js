@@ -1,10 +1,12 @@
 // Tests login and checkout in Node, against a real cartd that accepts customers' JWTs.
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { problem, startProxy, quantities, until } from './harness.js';
 import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
 const { openCart } = await installed('cartd-client/shop');
+const { isSavedForLater, savedForLater } = await installed('cartd-client/ui');
 const cartd = await startCartd();
 
 const [mug, tee] = [{ sku: 'MUG' }, { sku: 'TEE' }];
@@ -35,6 +37,72 @@ test('an offline login merges the queue once and removes nothing from the custom
   await Promise.all(made);
   assert.deepEqual((await login).line_items.map(({ sku, had, came, now }) => [sku, had, came, now]), [['MUG', 2, 1, 3]]);
   assert.deepEqual(quantities(await phone.cart.add(tee)), { MUG: 3, TEE: 1 });
+});
+
+/** Describes a cart's lines, as in "2" or "3 saved". */
+const describeLines = ({ line_items }) => line_items.map((line) => `${line.quantity}${isSavedForLater(line) ? ' saved' : ''}`).join();
+
+/** Gives a cart mugs, as in "2", "3 saved" or "3 saved, removed". */
+async function fill(cart, text) {
+  await cart.add({ ...mug, quantity: parseInt(text) });
+  if (/saved|moved back/.test(text)) await cart.updateLine(mug, savedForLater(text.includes('saved')));
+  if (text.includes('removed')) await cart.remove(mug);
+}
+
+for (const [ofCustomer, ofGuest, merged] of [
+  ['1 saved', '1', '1'],
+  ['3 saved', '2', '3'],
+  ['1 saved', '2 moved back', '2'],
+  ['2', '1 saved', '2'],
+  ['3 saved, removed', '2', '2'],
+  ['2', '3 saved, removed', '2'],
+  ['1 saved', '2 saved', '3 saved'],
+  ['1 moved back', '2', '3'],
+]) {
+  for (const losesResponse of [false, true]) {
+    test(`a login merges "${ofCustomer}" and "${ofGuest}" into "${merged}"${losesResponse ? ', if the page is left meanwhile' : ''}`, async (t) => {
+      const laptop = await open(t, customer());
+      const browser = { store: new Map(), name: randomUUID() };
+      let phone = await open(t, undefined, browser);
+      await fill(laptop.cart, ofCustomer);
+      await fill(phone.cart, ofGuest);
+      phone.as = laptop.as;
+      if (losesResponse) {
+        phone.proxy.fault = ({ url }) => url.endsWith('/merge') && 'cut';
+        await phone.cart.refresh();
+        phone.cart.close();
+        phone = await open(t, laptop.as, browser);
+      }
+      await phone.cart.logIn();
+      await until(() => !phone.cart.pending.length);
+      await laptop.cart.refresh();
+      assert.deepEqual([describeLines(phone.cart.current), describeLines(laptop.cart.current)], [merged, merged]);
+    });
+  }
+}
+
+test("a login keeps the guest's order if the customer's cart cannot be read first", async (t) => {
+  const laptop = await open(t, customer());
+  const phone = await open(t);
+  await fill(laptop.cart, '2 saved');
+  await fill(phone.cart, '1');
+  phone.proxy.fault = ({ method }) => method === 'GET' && problem(503, 'overloaded');
+  phone.as = laptop.as;
+  await phone.cart.logIn();
+  assert.equal(describeLines(phone.cart.current), '3');
+});
+
+test('an add moves a saved line back with the larger quantity, also offline', async (t) => {
+  for (const [saved, added, expected] of [['1 saved', [1], '1'], ['3 saved', [2], '3'], ['1 saved', [2], '2'], ['2 saved', [1, 1], '3']]) {
+    const { cart, proxy } = await open(t);
+    await fill(cart, saved);
+    await assert.rejects(cart.add({ ...mug, quantity: 0, ...savedForLater(false) }), hasProblem('validation-failed'));
+    proxy.fault = () => 'drop';
+    const adds = added.map((quantity) => cart.add({ ...mug, quantity, ...savedForLater(false) }));
+    assert.equal(describeLines(cart.current), expected);
+    proxy.fault = undefined;
+    assert.equal(describeLines(await adds.at(-1)), expected);
+  }
 });
 
 test('a queue follows a cart that was merged elsewhere, keeping its operation ids', async (t) => {

@@ -1,6 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
 import { asciiDigits } from '../digits.js';
-import { findLine, isSavedForLater, savedForLater } from '../lines.js';
 import { lineKey } from '../overlay.js';
 import { describeProblem } from '../texts.js';
 import type { LineItemAdd, Preview, Problem } from '../types.js';
@@ -99,16 +98,13 @@ export class AddElement extends CartdElement {
     if (!valid) return;
     const item = this.#item();
     const preview = this.#preview();
-    this.#confirm();
     model.payment.dismiss();
     if (!this.hasAttribute('quiet')) model.drawer?.show();
     model.addedLine = lineKey(item);
-    const name = model.language.shopText(findLine(model.cart, item)?.title || preview.title || item.sku);
     this.#problem = await model.run((client) => {
-      const savesLines = model.selection || document.querySelector('cartd-count[saved-for-later]');
-      const line = savesLines && findLine(client.current, item);
-      return client.add(line && isSavedForLater(line) ? { ...item, ...savedForLater(false) } : item, { preview });
-    }, name);
+      this.#confirm();
+      return client.add(item, { preview });
+    }, true);
     if (this.#problem) this.#added = false;
     this.#unitsAtRejection = model.cart.total_quantity;
     void this.update();

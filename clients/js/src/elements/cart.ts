@@ -4,12 +4,15 @@ import { Details } from './details.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 import { goodsView, linesView, savedView } from './lines.js';
-import { noticesView } from './messages.js';
+import { noticesView, obstaclesView } from './messages.js';
 import { outcomeView } from './outcome.js';
 import { codesView, sumsView } from './summary.js';
 
 /** The space that a field needs above the pinned button, for its error or to expand, in px. */
 const minClearance = 48;
+
+/** The pause between reads of an empty cart that is on screen, in ms. */
+const pollInterval = 5000;
 
 /** <cartd-cart> is the whole cart, as a drawer or, with the attribute `inline`, as a block in the page. */
 export class CartElement extends CartdElement {
@@ -22,6 +25,7 @@ export class CartElement extends CartdElement {
   #expanded = false;
   /** The code that the last press of the main button has applied, or ''. */
   #appliedCode = '';
+  #polling?: ReturnType<typeof setInterval>;
 
   get inline(): boolean {
     return this.hasAttribute('inline');
@@ -36,6 +40,7 @@ export class CartElement extends CartdElement {
   async show(): Promise<void> {
     if (this.#find('dialog[open]')) return;
     this.#opened = true;
+    this.model.catchUp();
     this.model.awaitsTranslation = false;
     this.#expanded = false;
     await this.update();
@@ -51,6 +56,7 @@ export class CartElement extends CartdElement {
   connectedCallback(): void {
     super.connectedCallback();
     this.model.views.add(this);
+    this.#polling = setInterval(() => this.#find('.inline, dialog[open]') && this.model.catchUp(), pollInterval);
     this.model.addEventListener('change', this.#afterChange);
     this.#readURL();
     this.model.notify();
@@ -60,6 +66,7 @@ export class CartElement extends CartdElement {
     super.disconnectedCallback();
     this.close();
     this.model.views.delete(this);
+    clearInterval(this.#polling);
     this.model.removeEventListener('change', this.#afterChange);
     this.model.notify();
   }
@@ -75,12 +82,14 @@ export class CartElement extends CartdElement {
     const showsOutcome = this.#showsOutcome;
     if (!showsOutcome) this.model.startQuoting();
 
-    const { lines, language: { label, code, translation } } = this.model;
+    const { lines, removed, language: { label, code, translation } } = this.model;
     const lang = translation ? code : nothing;
     // A cart that was emptied starts over.
     if (!lines.length || showsOutcome) this.#expanded = false;
     const title = this.#expanded ? label('checkout', {}, 'heading') : label(showsOutcome ? 'order' : 'cart');
-    const heading = html`<h2 part="heading" id="heading" tabindex="-1">${title}</h2>`;
+    const heading = html`
+      <h2 part="heading" id="heading" tabindex="-1">${title}</h2>
+      <p class="unseen" aria-live="polite">${removed && label('removed', { name: removed })}</p>`;
     const contents = showsOutcome ? outcomeView(this.model, this) : lines.length ? this.#contentsView() : this.#emptyView();
     if (this.inline) {
       return html`
@@ -125,6 +134,7 @@ export class CartElement extends CartdElement {
     const sells = this.matches('[checkout-url], [pay]');
     const expanded = this.inline || this.#expanded || this.#details.empty;
     const showsForm = sells && expanded;
+    const showsFields = showsForm && !this.#details.empty;
     const pinsButton = showsForm && this.#details.auto;
     const button = this.#buttonView({ sells, expanded });
     const showsCodeNotice = model.cart.discount_codes?.includes(this.#appliedCode);
@@ -135,11 +145,12 @@ export class CartElement extends CartdElement {
           ${codesView(model)}
           <div aria-live="polite">${showsCodeNotice ? html`<p part="message info" class="message">${model.language.label('code_added')}</p>` : nothing}</div>
           ${this.#expanded ? nothing : savedView(model)}
+          ${showsFields ? obstaclesView(model) : nothing}
           ${showsForm ? this.#formView(this.#details) : nothing}
         </div>
         <div part="footer" class="footer">
-          ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total })}
-          ${showsForm && !this.#details.empty ? goodsView(model) : nothing}
+          ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total, hideObstacles: showsFields })}
+          ${showsFields ? goodsView(model) : nothing}
           ${sumsView(model)}
           ${pinsButton ? html`<div class="track"><div part="order-bar" class="bar">${this.#totalView()}${button}</div></div>` : button}
           <slot name="footer"></slot>
@@ -177,7 +188,8 @@ export class CartElement extends CartdElement {
     this.model.addedLine = undefined;
     const appliedCode = this.#applyTypedCode();
     await this.update();
-    this.#find(appliedCode ? '.codes' : '#order')?.scrollIntoView();
+    // An error above the form must stay in view.
+    this.#find(appliedCode ? '.codes' : '.body > .messages:has(p), #order')?.scrollIntoView();
     const next = this.#find('#order :is(input, select):invalid') ?? this.#find('[form=order]');
     next?.focus();
   }
@@ -244,7 +256,7 @@ export class CartElement extends CartdElement {
   /** Drops the last action's problem and a payment's outcome, which the shopper has seen. */
   #onClose(): void {
     const { payment } = this.model;
-    this.model.problem = undefined;
+    this.model.clearNotices();
     if (this.#showsOutcome && payment.step !== 'payment_waiting') payment.dismiss();
   }
 

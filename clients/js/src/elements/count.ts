@@ -11,7 +11,7 @@ export class CountElement extends CartdElement {
     const count = counted.reduce((sum, line) => sum + line.quantity, 0);
     const content = html`
       <slot>${icon('bag')}</slot>
-      <span part="badge" class="badge" aria-hidden="true" ?data-empty=${!count}>${count}</span>
+      <span part="badge" class="badge" translate="no" aria-hidden="true" ?data-empty=${!count}>${count}</span>
       <span class="unseen">${language.label('count', { count })}</span>`;
     if (!drawer || this.closest('a, button')) return html`<span part="count" class="count">${content}</span>`;
     return html`<button part="count" class="count" aria-haspopup="dialog" @click=${() => drawer.show()}>${content}</button>`;

@@ -16,14 +16,20 @@ export abstract class CartdElement extends Base {
 
   protected abstract template(): TemplateResult;
 
-  /** Renders in a microtask, because rendering can remove a focused field, whose `change` event asks to render again. */
-  protected update = (): Promise<void> => {
-    this.#rendering ??= Promise.resolve().then(() => {
-      this.#rendering = undefined;
-      if (!this.model.awaitsTranslation) render(this.template(), this.root, { host: this });
-    });
-    return this.#rendering;
-  };
+  /** Renders later, because rendering can remove a focused field, whose `change` event asks to render again. */
+  protected update = (): Promise<void> => (this.#rendering ??= this.#render());
+
+  async #render(): Promise<void> {
+    do await this.model.storing;
+    while (this.model.storing);
+    this.#rendering = undefined;
+    if (this.model.awaitsTranslation) return;
+    render(this.template(), this.root, { host: this });
+    // A page translator replaces text nodes with elements, to which lit-html then assigns a new text as `data`.
+    for (const element of Array.from(this.root.querySelectorAll('*'))) {
+      if ('data' in element) element.replaceWith(`${element.data}`);
+    }
+  }
 
   connectedCallback(): void {
     this.root.adoptedStyleSheets = [styleSheet()];

@@ -25,6 +25,7 @@ export const defaultLabels = {
   decrease: 'Decrease quantity of {name}',
   remove: 'Remove',
   remove_named: 'Remove {name}',
+  removed: '{name} was removed.',
   list_price: 'Regular price',
   each: '{price} each',
   save: 'Save for later',

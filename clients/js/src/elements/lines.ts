@@ -2,8 +2,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { asciiDigits } from '../digits.js';
-import { isSavedForLater, quotedLines, savedForLater, type QuotedLine } from '../lines.js';
+import { findLine, isSavedForLater, quotedLines, savedForLater, type QuotedLine } from '../lines.js';
 import { lineKey } from '../overlay.js';
+import type { ShopClient } from '../shop.js';
 import { icon } from './icons.js';
 import { messagesView } from './messages.js';
 import type { Model } from './model.js';
@@ -12,11 +13,12 @@ import { neighbors } from './quantities.js';
 /** Returns the lines to buy, at the quote's prices. The previous quote's selection would omit a line that was just added. */
 const pricedLines = ({ lines, quote }: Model) => quotedLines({ line_items: lines }, quote && { ...quote, line_item_ids: undefined });
 
-function namesOf({ language }: Model, line: QuotedLine) {
-  const title = language.shopText(line.title || line.sku);
-  const options = Object.values(line.options).map(language.shopText).join(' · ');
-  return { title, options, name: options ? `${title}, ${options}` : title };
-}
+/** Runs a command that may remove a line, and announces it if it does. */
+const reduce = (model: Model, line: QuotedLine, command: (client: ShopClient) => unknown) => model.run((client) => {
+  const result = command(client);
+  if (!findLine(client.current, line)) model.removed = model.namesOf(line).name;
+  return result;
+});
 
 export function linesView(model: Model, lines = pricedLines(model)): TemplateResult {
   return html`<ul part="lines" class="lines">${repeat(lines, lineKey, (line) => lineView(model, line))}</ul>`;
@@ -31,19 +33,23 @@ export function savedView(model: Model): TemplateResult | undefined {
 /** Lists the lines in brief, as for a shopper who has scrolled past them to the order button. */
 export function goodsView(model: Model, lines: QuotedLine[] = pricedLines(model)): TemplateResult {
   const row = (line: QuotedLine) => html`
-    <div><dt>${line.quantity} × <bdi>${namesOf(model, line).name}</bdi></dt><dd>${model.language.money(line.subtotal)}</dd></div>`;
+    <div>
+      <dt><span translate="no">${line.quantity} ×</span> <bdi>${model.namesOf(line).name}</bdi></dt>
+      <dd translate="no">${model.language.money(line.subtotal)}</dd>
+    </div>`;
   return html`<dl part="goods" class="goods">${lines.map(row)}</dl>`;
 }
 
 function lineView(model: Model, line: QuotedLine): TemplateResult {
   const { label, money } = model.language;
-  const { title, options, name } = namesOf(model, line);
+  const { title, options, name } = model.namesOf(line);
+  // Quotes leave saved lines out, so their prices may be old.
+  const saved = model.selection && isSavedForLater(line);
   const reduced = (line.list_price?.amount ?? 0) > (line.unit_price?.amount ?? 0);
-  const showsUnitPrice = reduced || (line.unit_price && line.quantity > 1);
+  const showsUnitPrice = !saved && (reduced || (line.unit_price && line.quantity > 1));
   const listPrice = reduced ? html`<s><span class="unseen">${label('list_price')} </span>${money(line.list_price)}</s>` : nothing;
-  const remove = () => model.run((client) => client.remove(line), name);
-  const saved = isSavedForLater(line);
-  const move = () => model.run((client) => client.updateLine(line, savedForLater(!saved)), name);
+  const remove = () => reduce(model, line, (client) => client.remove(line));
+  const move = () => model.run((client) => client.updateLine(line, savedForLater(!saved)));
   const moveLabel = label(saved ? 'unsave' : 'save');
   return html`
     <li part="line" class="line" ?data-new=${lineKey(line) === model.addedLine}>
@@ -54,7 +60,7 @@ function lineView(model: Model, line: QuotedLine): TemplateResult {
           <p class="muted"><bdi>${options}</bdi></p>
           ${showsUnitPrice ? html`<p class="muted">${listPrice} ${label('each', { price: money(line.unit_price) })}</p>` : nothing}
         </div>
-        <p part="price" class="price">${money(line.subtotal)}</p>
+        <p part="price" class="price" translate="no">${saved ? nothing : money(line.subtotal)}</p>
       </div>
       <div class="controls">
         ${stepperView(model, line, name)}
@@ -77,13 +83,15 @@ function stepperView(model: Model, line: QuotedLine, name: string): TemplateResu
   const isOwn = ({ line_item_id }: { line_item_id?: string }) => line.id && line_item_id === line.id;
   const limits = model.messages.filter(isOwn).map((message) => message.max_quantity ?? message.available ?? Infinity);
   const [lower, higher] = neighbors(quantity, model.quantityRules?.find(isOwn), Math.min(...limits));
-  const increase = () => model.run((client) => client.add({ sku, options, quantity: higher - quantity }), name);
-  const decrease = () => model.run((client) => client.decrement(line, quantity - lower), name);
+  // Without the mark, the add would move a saved line back.
+  const mark = isSavedForLater(line) && savedForLater(true);
+  const increase = () => model.run((client) => client.add({ sku, options, quantity: higher - quantity, ...mark }));
+  const decrease = () => reduce(model, line, (client) => client.decrement(line, quantity - lower));
   const set = (event: Event) => {
     const input = event.target as HTMLInputElement;
     const typed = asciiDigits(input.value.normalize('NFKC')).trim();
     input.value = `${quantity}`; // The field changes only with the cart.
-    if (/^\d+$/.test(typed)) void model.run((client) => client.set(line, Number(typed)), name);
+    if (/^\d+$/.test(typed)) void reduce(model, line, (client) => client.set(line, Number(typed)));
   };
   return html`
     <div part="stepper" class="stepper">

@@ -1,6 +1,6 @@
 // Renders the messages of a quote, each beside the line or code that it concerns.
 import { html, type TemplateResult } from 'lit-html';
-import { describeMessage, describeProblem } from '../texts.js';
+import { describeMessage, describeProblem, isLimitWarning } from '../texts.js';
 import type { Problem, QuoteMessage } from '../types.js';
 import { loginChanged } from './browser-login.js';
 import type { Model } from './model.js';
@@ -8,11 +8,28 @@ import type { PaymentProblem } from './payment.js';
 
 const unauthorized: Problem = { type: '/problems/unauthorized', detail: '' };
 
-const box = (text: string, severity: QuoteMessage['severity']): TemplateResult =>
-  html`<p part="message ${severity}" class="message ${severity}"><bdi>${text}</bdi></p>`;
+const pricingUnavailable: QuoteMessage = { code: 'pricing_unavailable', severity: 'error', detail: '' };
+
+type Severity = QuoteMessage['severity'];
+
+const box = (text: string, severity: Severity, style = severity): TemplateResult =>
+  html`<p part="message ${severity}" class="message ${style}"><bdi>${text}</bdi></p>`;
+
+const isAboutOrder = (message: QuoteMessage): boolean => !message.line_item_id && !message.discount_code;
+
+/** Matches the codes of errors that ask for a field of the form, or that go away by themselves. */
+const resolvedLater = /_(missing|required)$|^(shipping_option|pricing)_unavailable$/;
+
+/** Reports whether a message is an error that the form may not resolve, such as a minimum order. */
+const isObstacle = (message: QuoteMessage): boolean => isAboutOrder(message) && message.severity === 'error' && !resolvedLater.test(message.code);
+
+/** Shows the errors that the shopper must know of before filling in the form. */
+export const obstaclesView = (model: Model): TemplateResult => messagesView(model, isObstacle);
 
 export function messagesView({ messages, language }: Model, belongs: (message: QuoteMessage) => unknown): TemplateResult {
-  const boxes = messages.filter(belongs).map((message) => box(describeMessage(message, language), message.severity));
+  // A product that is sold out is only a warning in a quote, but the checkout will not open.
+  const boxes = messages.filter(belongs)
+    .map((message) => box(describeMessage(message, language), message.severity, isLimitWarning(message) ? 'error' : undefined));
   return html`<div class="messages" aria-live="polite">${boxes}</div>`;
 }
 
@@ -23,29 +40,29 @@ function problemText({ cart, language }: Model, problem: PaymentProblem): string
 
 /**
  * Shows the last problem, the state of the connection, and the messages about the whole order.
- * @param hideErrors is for a form that is not open yet, because most errors ask for one of its fields
+ * @param hideErrors hides the errors that ask for a field, as long as the form is not open
+ * @param hideObstacles hides the other errors, if `obstaclesView` has them
  */
-export function noticesView(model: Model, { hideErrors }: { hideErrors: boolean }): TemplateResult {
-  const { client, language, login, loginExpired, messages, quoting } = model;
+export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideErrors: boolean; hideObstacles?: boolean }): TemplateResult {
+  const { client, language, login, loginExpired, messages, quoting, refusals } = model;
   const expiry = loginExpired ? unauthorized : undefined;
   const loginProblem = login?.outdated ? loginChanged : expiry;
   const problem = loginProblem ?? model.problem;
-  const text = problem && problemText(model, problem);
-  const name = problem && model.refusedProducts.get(problem);
-  const alert = name ? language.label('refused', { text: text!, name }) : text;
+  const alerts = [...refusals].map(([name, refusal]) => language.label('refused', { text: problemText(model, refusal), name }));
+  if (problem && ![...refusals.values()].includes(problem)) alerts.push(problemText(model, problem));
+  const isShown = (message: QuoteMessage) => (isObstacle(message) ? !hideObstacles : !hideErrors || message.severity !== 'error');
   const notices = messages
-    .filter((message) => !message.line_item_id && !message.discount_code)
-    .filter(({ severity }) => !hideErrors || severity !== 'error')
-    .map((message) => describeMessage(message, language));
+    .filter((message) => isAboutOrder(message) && isShown(message))
+    .map((message): [string, Severity] => [describeMessage(message, language), isObstacle(message) ? 'error' : 'info']);
   // A read that an overloaded node refuses does not keep the shopper from buying.
   const onlyReadRefused = model.overloaded && !client?.pending.length;
-  if (client?.retrying && !onlyReadRefused) notices.push(language.label('offline'));
-  else if (quoting?.status === 'failed') notices.push(describeMessage({ code: 'pricing_unavailable', severity: 'error', detail: '' }, language));
+  if (client?.retrying && !onlyReadRefused) notices.push([language.label('offline'), 'info']);
+  else if (quoting?.status === 'failed') notices.push([describeMessage(pricingUnavailable, language), 'info']);
 
   const reload = html`<button part="secondary-button" class="secondary" @click=${() => location.reload()}>${language.label('reload')}</button>`;
   return html`
     <div class="notices">
-      <div role="alert">${alert && box(alert, 'error')}</div>
-      <div aria-live="polite">${loginProblem ? reload : notices.filter((text) => text !== alert).map((text) => box(text, 'info'))}</div>
+      <div role="alert">${alerts.map((text) => box(text, 'error'))}</div>
+      <div aria-live="polite">${loginProblem ? reload : notices.filter(([text]) => !alerts.includes(text)).map((notice) => box(...notice))}</div>
     </div>`;
 }

@@ -1,14 +1,15 @@
 // The state that all elements of a page share.
 import { notAsShown, sameCodeAmounts } from '../checkout.js';
 import { peek } from '../identity.js';
-import { notSavedForLater, type LineFilter } from '../lines.js';
-import { overlay } from '../overlay.js';
+import { findLine, notSavedForLater, savedForLater, type LineFilter } from '../lines.js';
+import { lineKey, overlay } from '../overlay.js';
 import { contentsOf } from '../quote.js';
 import { errorOf, isOverload, noResponse } from '../request.js';
+import { lineMovedBack } from '../saved.js';
 import { keepQuoted, openCart, type Quoting, type ShopClient } from '../shop.js';
-import { defaultName, defaultStore } from '../store.js';
+import { defaultName, defaultStore, serialized } from '../store.js';
 import type { Texts } from '../texts.js';
-import type { CurrentCart, CurrentLine, Fetch, Money, Problem, Quote, QuoteMessage } from '../types.js';
+import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage } from '../types.js';
 import { Availability } from './availability.js';
 import { BrowserLogin, loginChanged, type BrowserLoginOptions } from './browser-login.js';
 import { post, type Entry } from './controls.js';
@@ -44,8 +45,8 @@ export class Model extends EventTarget {
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
-  /** The names of the products whose changes were rejected. */
-  readonly refusedProducts = new WeakMap<Problem, string>();
+  /** Why changes to products were rejected, by the product's name. */
+  readonly refusals = new Map<string, Problem>();
   login?: BrowserLogin;
   client?: ShopClient;
   quoting?: Quoting;
@@ -64,12 +65,18 @@ export class Model extends EventTarget {
   addedLine?: string;
   /** Why the shopper's last action failed. */
   problem?: PaymentProblem;
+  /** The name of what the shopper's last action removed, for screen readers. */
+  removed?: string;
+  /** Set while a command is being stored. The elements wait for that, because leaving the page would lose the command. */
+  storing?: Promise<void>;
   /** Whether a checkout is being opened, or the page is being left for the payment. */
   paying = false;
   /** Why the last checkout did not open. Unlike `problem`, it outlasts further actions. */
   #rejection?: Problem;
   /** The client's own `logIn`, which leaves the browser's identity alone. */
   #logIn!: ShopClient['logIn'];
+  /** The titles from the previews of adds, by line key. */
+  readonly #titles = new Map<string, Preview['title']>();
   #following = false;
   #unreachable = false;
   #cartId?: string;
@@ -136,24 +143,43 @@ export class Model extends EventTarget {
     this.dispatchEvent(new Event('change'));
   };
 
+  /** Returns what the shopper calls a line, which need not be in the cart. */
+  namesOf(line: Line & Preview) {
+    const { shopText } = this.language;
+    const title = shopText(line.title || this.#titles.get(lineKey(line)) || line.sku);
+    const options = Object.values({ ...line.options } as CurrentLine['options']).map(shopText).join(' · ');
+    return { title, options, name: options ? `${title}, ${options}` : title };
+  }
+
+  /** Forgets the outcomes of the shopper's actions. */
+  clearNotices(keepRefusals?: boolean): void {
+    this.problem = undefined;
+    this.removed = undefined;
+    if (!keepRefusals) this.refusals.clear();
+  }
+
+  /** Reads a cart that gets no events, because another device may have changed it. */
+  catchUp = (): void => {
+    if (!this.#following && !document.hidden) void this.client?.refresh();
+  };
+
   /**
    * Runs an action of the shopper, and returns its problem if it fails.
-   * @param product the name of the product that the action concerns
+   * @param keepRefusals is for an add, which may be one of many before the shopper looks at the cart
    */
-  async run(action: (client: ShopClient) => unknown, product?: string): Promise<Problem | undefined> {
-    this.problem = undefined;
+  async run(action: (client: ShopClient) => unknown, keepRefusals?: boolean): Promise<Problem | undefined> {
+    this.clearNotices(keepRefusals);
     try {
       const client = this.client ?? (await this.opened);
       if (this.login!.switching) await this.login!.switching;
       if (this.login!.outdated) throw errorOf(loginChanged);
       const result = action(client);
-      this.notify(); // A command changes the cart before the client dispatches `change`.
+      this.#showOnceStored();
       await result;
       return undefined;
     } catch (error) {
       const { problem } = error as { problem?: Problem };
       if (!problem) console.error(error);
-      if (product && problem?.status) this.refusedProducts.set(problem, product);
       // A checkout is not retried, so another request must notice that the connection is back.
       if (this.#unreachable) setTimeout(() => this.client?.refresh(), readingTime);
       this.problem = problem ?? noResponse;
@@ -207,6 +233,43 @@ export class Model extends EventTarget {
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
   }
 
+  /** Shows the commands so far. They change the cart before the client stores them and dispatches `change`. */
+  #showOnceStored(): void {
+    const storing = serialized(async () => {
+      if (this.storing === storing) this.storing = undefined;
+    });
+    this.storing = storing;
+    this.notify();
+  }
+
+  /** Wraps the client's `add`, which the page's own scripts call too, so that it moves a saved line back. */
+  #wrapAdd(client: ShopClient): void {
+    const { add } = client;
+    client.add = (item: LineItemAdd, options?: { preview?: Preview }) => {
+      const toOrder = { ...item, metadata: { ...savedForLater(false).metadata, ...item?.metadata } };
+      const movesBack = () => lineMovedBack(client.current, toOrder) && this.#savesLines;
+      const added = movesBack() ? add(toOrder) : add(item, options).then((cart) => {
+        if (!movesBack()) return cart;
+        // The line was saved on another device, so the add went to the saved units.
+        void client.decrement(item, item.quantity ?? 1);
+        return add(toOrder);
+      });
+      added.catch(() => {}); // The page may listen for `refused` instead of awaiting the promise.
+      this.#titles.set(lineKey(toOrder), options?.preview?.title);
+      if (this.refusals.delete(this.#nameOf(toOrder))) this.problem = undefined;
+      this.#showOnceStored();
+      return added;
+    };
+  }
+
+  get #savesLines(): boolean {
+    return !!(this.selection || document.querySelector('cartd-count[saved-for-later]'));
+  }
+
+  #nameOf(line: Line): string {
+    return this.namesOf(findLine(this.cart, line) ?? line).name;
+  }
+
   #stopPaying = (): void => {
     clearTimeout(this.#leaving);
     this.paying = false;
@@ -244,7 +307,7 @@ export class Model extends EventTarget {
   };
 
   #loginChanged = (): void => {
-    this.problem = undefined;
+    this.clearNotices();
     this.loginExpired = false;
     void this.client?.refresh();
     if (this.quoting?.status === 'failed') void this.quoting.request();
@@ -265,11 +328,14 @@ export class Model extends EventTarget {
     // After a logout in another tab, only this call distinguishes the same customer's login from a renewed token.
     this.#logIn = client.logIn;
     client.logIn = () => login.announce().then(this.#logIn);
+    this.#wrapAdd(client);
     client.addEventListener('change', () => this.#changed(client));
-    client.addEventListener('refused', ({ detail }) => {
-      this.problem = detail.problem;
+    client.addEventListener('refused', ({ detail: { command, problem } }) => {
+      this.problem = problem;
+      if (command.sku && problem.status) this.refusals.set(this.#nameOf(command as Line), problem);
       this.notify();
     });
+    for (const type of ['focus', 'visibilitychange']) addEventListener(type, this.catchUp);
     // The Back button can restore the page as it was when it left for the payment.
     addEventListener('pageshow', ({ persisted }) => {
       if (!persisted) return;

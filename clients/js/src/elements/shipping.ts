@@ -33,7 +33,7 @@ export function shippingView(model: Model, showsErrors: boolean): TemplateResult
         <label part="option" class="choice option">
           <input type="radio" name="shipping_option" required .checked=${live(id === chosen)} @change=${() => choose(id)}>
           <span>${language.shopText(label)}</span>
-          <span class="price">${amount.amount ? language.money(amount) : language.label('free')}</span>
+          <span class="price" translate=${amount.amount ? 'no' : 'yes'}>${amount.amount ? language.money(amount) : language.label('free')}</span>
         </label>`)}
       ${missing ? faultView([language.label('choose_shipping'), 'error'], 'shipping-fault') : nothing}
     </fieldset>`;

@@ -15,9 +15,13 @@ export function codesView(model: Model): TemplateResult {
     form.reset();
     if (code) void model.run((client) => client.applyCode(code));
   };
+  const remove = (code: string) => model.run((client) => {
+    model.removed = code;
+    return client.removeCode(code);
+  });
   const chip = (code: string) => html`
-    <button part="code" class="chip" aria-label=${label('remove_named', { name: code })} @click=${() => model.run((client) => client.removeCode(code))}>
-      <bdi>${code}</bdi>${icon('close')}
+    <button part="code" class="chip" aria-label=${label('remove_named', { name: code })} @click=${() => remove(code)}>
+      <bdi translate="no">${code}</bdi>${icon('close')}
     </button>`;
   return html`
     <div part="codes" class="codes">
@@ -49,23 +53,37 @@ interface Amounts {
   total?: Money | null;
 }
 
+type Adjustment = Quote['adjustments'][number];
+
+/** Sums the adjustments that would look alike, such as one tax rate on several lines. */
+function grouped(adjustments: Adjustment[] = []): Adjustment[] {
+  const groups = new Map<string, Adjustment>();
+  for (const adjustment of adjustments) {
+    const { type, label, included, amount } = adjustment;
+    const key = `${type} ${!included} ${label}`;
+    const sum = amount.amount + (groups.get(key)?.amount.amount ?? 0);
+    groups.set(key, { ...adjustment, amount: { ...amount, amount: sum } });
+  }
+  return [...groups.values()];
+}
+
 export function amountsView(
   { label, money, shopText }: Language, { subtotal, adjustments, total }: Amounts, { estimated = false, loading = false } = {},
 ): TemplateResult {
-  const row = ({ type, label: name, amount, included }: Quote['adjustments'][number]) => html`
+  const row = ({ type, label: name, amount, included }: Adjustment) => html`
     <div class=${included ? 'muted' : ''}>
       <dt>${included ? label('included', { name: shopText(name) }) : shopText(name)}</dt>
-      <dd>${type === 'shipping' && !amount.amount ? label('free') : money(amount)}</dd>
+      ${type === 'shipping' && !amount.amount ? html`<dd>${label('free')}</dd>` : html`<dd translate="no">${money(amount)}</dd>`}
     </div>`;
   return html`
     <div part="sums" class="sums" aria-busy=${loading}>
       <dl>
-        <div><dt>${label('subtotal')}</dt><dd>${money(subtotal)}</dd></div>
-        ${adjustments?.map(row)}
+        <div><dt>${label('subtotal')}</dt><dd translate="no">${money(subtotal)}</dd></div>
+        ${grouped(adjustments).map(row)}
       </dl>
       <p part="total" class="total" role="status">
         <span>${label(estimated ? 'estimate' : 'total')}</span>
-        <span class="price">${money(total)}</span>
+        <span class="price" translate="no">${money(total)}</span>
       </p>
     </div>`;
 }

@@ -74,7 +74,8 @@ export function createCartHandler(options: CartHandlerOptions): CartHandler {
 
   const open = async (jar: CookieJar, request: Request | undefined, kind: 'read' | 'write', given?: string) => {
     const customer = customerId(given ?? (await options.customer?.(request)));
-    return new Session(transport, new CartCookies(jar, currency, options.cookie), currency, customer, new Deadline(kind === 'read' ? timeout : writeTimeout));
+    const deadline = new Deadline(kind === 'read' ? timeout : writeTimeout);
+    return new Session(transport, new CartCookies(jar, currency, options.cookie), currency, customer, deadline, !!select);
   };
   const handle: RouteHandler = (request) => serve(request, (headers) => open(jarOf(request, headers), request, 'write'), onError);
   const payments = (checkoutId: string, provider: PaymentProvider) => new Payments({ transport, timeout: writeTimeout, orderId, onError }, checkoutId, provider);

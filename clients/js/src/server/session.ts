@@ -1,6 +1,7 @@
 // Decides which cart belongs to the shopper of a request, and calls cartd with that shopper's rights.
 import { leavesLines } from '../lines.js';
 import { isOverload } from '../request.js';
+import { keepInOrder } from '../saved.js';
 import type { Cart, Checkout, MergeReport, PayResult, Snapshot } from '../types.js';
 import { asGuest, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
 import { digest } from './digest.js';
@@ -31,6 +32,8 @@ export class Session {
     readonly currency: string,
     readonly customer: string | undefined,
     readonly deadline: Deadline,
+    /** Whether the shop buys only some lines, as it does if shoppers can save lines for later. */
+    readonly selects: boolean,
   ) {}
 
   /** The headers that identify the shopper to cartd. */
@@ -53,9 +56,12 @@ export class Session {
   async load(): Promise<Snapshot | undefined> {
     if (!this.customer) return (await this.#loadGuest()).snapshot;
     const merged = await this.#mergeIfPossible();
-    if (merged) return merged.snapshot;
+    return merged?.snapshot ?? snapshotOf(await this.#readCustomer());
+  }
+
+  #readCustomer() {
     const path = `/me/cart?currency=${encodeURIComponent(this.currency)}`;
-    return snapshotOf(await withContext(this.cookies.context(), (context) => this.call<Cart>('GET', path, { ...this.credentials, 'Cart-Context': context })));
+    return withContext(this.cookies.context(), (context) => this.call<Cart>('GET', path, { ...this.credentials, 'Cart-Context': context }));
   }
 
   /** Returns the shopper's cart, creating it if necessary for the command with this `idempotencyKey`. */
@@ -147,6 +153,7 @@ export class Session {
     // A bought cart still has the buyer's email and addresses, and the customer may be someone else.
     const { bought } = guest.checkouts?.length ? await this.#loadGuest() : {};
     if (bought) return void this.cookies.updateIfWritable({ guest: undefined, bought });
+    const before = this.selects ? await this.#readBeforeMerge(guest) : [];
     try {
       const reply = await withContext(this.cookies.context(guest.id), (context) =>
         this.call<Cart & { merge_report: MergeReport }>('POST', '/me/cart/merge', this.credentials, { cart_id: guest.id, token: guest.token, cart_context: context }));
@@ -154,11 +161,35 @@ export class Session {
       const merged = { id: guest.id, into: cart.id };
       this.cookies.updateIfWritable({ guest: undefined, merged });
       this.wrote(reply.response);
-      return { ...merged, report, snapshot: { ...snapshotOf(reply), cart } };
+      return { ...merged, report, snapshot: await this.#keepInOrder({ ...snapshotOf(reply), cart }, before) };
     } catch (error) {
       if (!isGone(error)) throw error;
       this.cookies.updateIfWritable({ guest: undefined });
     }
+  }
+
+  /** Returns the carts that a merge is about to combine. A read that fails does not hold up the login. */
+  async #readBeforeMerge(guest: GuestKey): Promise<Cart[]> {
+    const results = await Promise.allSettled([this.readGuest(guest), this.#readCustomer()]);
+    return results.flatMap((result) => (result.status === 'fulfilled' && !result.value.body.merged_into ? result.value.body : []));
+  }
+
+  /** Moves back the saved lines that either cart was about to buy. If cartd rejects that, they stay saved. */
+  async #keepInOrder(merged: Snapshot, before: Cart[]): Promise<Snapshot> {
+    const operations = keepInOrder(merged.cart, before);
+    let { cart, context } = merged;
+    // Each has a request of its own, so that a product that is sold out does not keep the others out of the order.
+    for (const operation of operations) {
+      try {
+        const headers = { ...this.credentials, 'Cart-Context': merged.context };
+        const reply = await this.call<{ cart: Cart }>('POST', `/carts/${segment(cart.id)}/operations`, headers, { operations: [operation] });
+        this.wrote(reply.response);
+        ({ cart, context } = snapshotOf({ ...reply, body: reply.body.cart }));
+      } catch (error) {
+        if (!isRejection(error)) throw error;
+      }
+    }
+    return { cart, context };
   }
 
   /** Makes sure that the cookies name at most one guest cart, and that it has this currency. */

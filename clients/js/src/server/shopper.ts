@@ -1,7 +1,10 @@
 // The calls that pages and actions make for the shopper of the present request.
 import { fieldOf, invalidForm, parseCartForm, type FormFields } from '../forms.js';
 import { findLine, lineNotFound, sameIds, selectedIds, selectionIgnored, selectLines, type LineChanges, type LineFilter } from '../lines.js';
-import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';
+import { lineMovedBack } from '../saved.js';
+import type {
+  Cart, CartPatch, Checkout, CurrentLine, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot,
+} from '../types.js';
 import { checkout, type CheckoutOptions } from './checkout.js';
 import { headersOf, isForeignContext, type CommandOptions } from './context.js';
 import { CartdError, cartdError, shopperProblem } from './error.js';
@@ -92,12 +95,15 @@ interface Write {
   body?: object;
   /** Whether it can remove units, and so must not reach a cart that the shopper has not seen. */
   removes?: boolean;
+  /** Called with the cart as it is before the write. */
+  inspect?(cart: Cart): void;
 }
 
 export function createShopper(open: OpenSession, onError: (error: unknown) => void, select?: LineFilter): Shopper {
-  const command = async ({ method, path, body, removes }: Write, options: CommandOptions = {}) => {
+  const command = async ({ method, path, body, removes, inspect }: Write, options: CommandOptions = {}) => {
     const session = await open('write');
     const { cart, context } = await session.ensure(options.idempotencyKey);
+    inspect?.(cart);
     const fullPath = `/carts/${cart.id}${typeof path === 'string' ? path : path(cart)}`;
     const send = (given: CommandOptions) => session.call<Cart | { cart: Cart }>(method, fullPath, headersOf(session, context, given), body);
     const reply = await send(options).catch((error) => {
@@ -108,8 +114,8 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     session.wrote(reply.response);
     return snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body });
   };
-  const operate = (operation: Record<string, unknown>, options?: CommandOptions) =>
-    command({ method: 'POST', path: '/operations', body: { operations: [operation] }, removes: operation.type !== 'add' }, options);
+  const operate = (operation: Record<string, unknown>, options?: CommandOptions, inspect?: Write['inspect']) =>
+    command({ method: 'POST', path: '/operations', body: { operations: [operation] }, removes: operation.type !== 'add', inspect }, options);
   const codePath = (code: string) => `/discount-codes/${segment(code)}`;
 
   const shopper: Shopper = {
@@ -137,7 +143,15 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
       return snapshot && quote(await open('write'), snapshot, options?.lineItemIds ?? selectedIds(snapshot.cart, select));
     },
 
-    add: ({ sku, options, quantity, metadata }, more) => operate({ type: 'add', sku, options, quantity: strict(quantity), metadata }, more),
+    async add(item, more) {
+      const { sku, options, quantity, metadata } = item;
+      let saved: CurrentLine | undefined;
+      const added = await operate({ type: 'add', sku, options, quantity: strict(quantity), metadata }, more, (cart) => (saved = lineMovedBack(cart, item)));
+      // A line that is still saved was not moved, because the request repeated an earlier one.
+      if (!saved || lineMovedBack(added.cart, item)) return added;
+      // This is a second write, because a repeated request must have the same body as the first.
+      return shopper.decrement(item, Math.min(saved.quantity, quantity ?? 1), { context: added.context });
+    },
     set: ({ sku, options }, quantity, more) => operate({ type: 'set', sku, options, quantity: strict(quantity) }, more),
     decrement: ({ sku, options }, quantity, more) => operate({ type: 'decrement', sku, options, quantity: strict(quantity) }, more),
     remove: ({ sku, options }, more) => operate({ type: 'remove', sku, options }, more),
