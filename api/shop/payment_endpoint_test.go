@@ -31,16 +31,22 @@ func TestPaymentActions(t *testing.T) {
 			`{"state":"open","reference":"cs_1","url":"https://pay.example/cs_1"}`,
 		},
 		{
-			`"action":"status","reference":"cs_1"`, shop.PaymentRequest{Action: shop.ActionStatus, Reference: "cs_1"},
-			shop.PaymentResponse{State: shop.PaymentPaid, OrderID: "1042"}, `{"state":"paid","order_id":"1042"}`,
+			`"action":"status","reference":"cs_1"`,
+			shop.PaymentRequest{Action: shop.ActionStatus, Reference: "cs_1"},
+			shop.PaymentResponse{State: shop.PaymentPaid, OrderID: "1042"},
+			`{"state":"paid","order_id":"1042"}`,
 		},
 		{
-			`"action":"cancel","reference":"cs_1"`, shop.PaymentRequest{Action: shop.ActionCancel, Reference: "cs_1"},
-			shop.PaymentResponse{State: shop.PaymentFailed, Message: "Expired."}, `{"state":"failed","message":"Expired."}`,
+			`"action":"cancel","reference":"cs_1"`,
+			shop.PaymentRequest{Action: shop.ActionCancel, Reference: "cs_1"},
+			shop.PaymentResponse{State: shop.PaymentFailed, Message: "Expired."},
+			`{"state":"failed","message":"Expired."}`,
 		},
 		{
-			`"action":"refund","reference":"cs_1"`, shop.PaymentRequest{Action: shop.ActionRefund, Reference: "cs_1"},
-			shop.PaymentResponse{State: shop.PaymentProcessing}, `{"state":"processing"}`,
+			`"action":"refund","reference":"cs_1"`,
+			shop.PaymentRequest{Action: shop.ActionRefund, Reference: "cs_1"},
+			shop.PaymentResponse{State: shop.PaymentProcessing},
+			`{"state":"processing"}`,
 		},
 	} {
 		c.request.CheckoutID, c.request.Attempt, c.request.IdempotencyKey = "ID", 2, "cartd_ID_2"
