@@ -122,8 +122,15 @@ inBrowser('the automatic form shows all errors at once, and stops once at a doub
 
 inBrowser("a page's defaults yield to the shopper, and a region may be missing from its list", desktop, async (page) => {
   await open(page, withAuto.replace('inline', 'inline default-country="ID" default-email="ada@shop.example"'));
+  // The choice of a billing address must outlast the cart's creation.
+  let release;
+  const chosen = new Promise((resolve) => (release = resolve));
+  await page.route('**/v1/carts', (route) => chosen.then(() => route.continue()));
   await button(page, 'Add to cart').click();
+  await page.getByRole('combobox', { name: 'Province' }).waitFor();
   await page.getByRole('checkbox').check();
+  release();
+  await expectTotal(page, '€14.00');
   assert.equal(await control(page, 'billing_country').inputValue(), 'ID');
   assert.equal((await cartOf(page)).shipping_address, undefined, 'a default must not replace the address of a later login');
   await page.getByRole('combobox', { name: 'Province' }).first().selectOption('Other');
@@ -153,7 +160,7 @@ for (const [name, body] of Object.entries({ drawer: withDrawer, 'inline cart': w
     if (body === withDrawer) await button(page, 'Check out').click();
     await expectCollapsed(['company', 'phone', 'note']);
     await control(page, 'region').waitFor({ state: 'detached' });
-    await control(page, 'phone').evaluate((input) => { // as autofill does
+    await field(page, 'Phone (optional)').evaluate((input) => { // as autofill does
       input.value = '030 1';
       input.dispatchEvent(new Event('change', { bubbles: true }));
     });

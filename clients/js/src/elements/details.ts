@@ -76,6 +76,7 @@ export class Details {
 
   get #billsSeparately(): boolean {
     const { id, billing_address } = this.#model.cart;
+    if (this.#billingCart) this.#billingCart.id ??= id; // The shopper may have asked before a node had created the cart.
     const asked = !!this.#billingCart && this.#billingCart.id === id;
     return asked || !!billing_address;
   }
@@ -84,7 +85,7 @@ export class Details {
     const model = this.#model;
     const toggle = (event: Event) => {
       const { checked } = event.target as Control;
-      this.#billingCart = checked ? model.cart : undefined;
+      this.#billingCart = checked ? { id: model.cart.id } : undefined;
       void model.run((client) => checked || client.update({ billing_address: null }));
     };
     return html`

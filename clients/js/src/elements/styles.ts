@@ -66,7 +66,7 @@ legend, h3 { margin-bottom: .6em; font-size: 1em; font-weight: 600; }
 .fault.warning { padding-inline-start: .6em; border-inline-start: 3px solid #c77700; }
 [data-collapsed] { cursor: pointer; }
 [data-collapsed] span { padding: .2em 0; text-decoration: underline; text-underline-offset: .2em; }
-[data-collapsed] span::before { content: '+'; display: inline-block; width: 1em; }
+[data-collapsed] span::before { content: '+' / ''; display: inline-block; width: 1em; }
 .field[data-collapsed] input { position: absolute; height: 100%; clip-path: inset(50%); }
 .choice { display: flex; align-items: center; gap: .75em; min-height: 2.75em; margin-top: .5em; cursor: pointer; }
 .choice + fieldset { margin-top: 1em; }
@@ -143,7 +143,7 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 .track { margin: -9999em -1.25em -.75em; pointer-events: none; }
 .track::before { content: ''; display: block; height: 9999em; }
 .bar { bottom: 0; display: flex; align-items: center; gap: .5em; padding: .75em 1.25em; background: var(--_tint); pointer-events: auto; }
-.footer .bar .primary { margin: 0; }
+.footer .bar .primary { margin: 0; padding-inline: .4em; }
 dialog .bar .price { display: none; }
 .contents:has(.bar) .message { scroll-margin-bottom: 6em; }
 @media (min-height: 400px) {
