@@ -12,6 +12,7 @@ type Catalogue struct {
 	prices, products int
 	salesLimits      map[string]int64 // by canonical SKU, with or without a price
 	limited          *sortedSKUs      // nil if salesLimits is
+	unlisted         map[string]bool  // by canonical SKU
 }
 
 // Sale is a temporary price of a product. Its bounds have a resolution of one second.

@@ -28,6 +28,7 @@ type packedPrice struct {
 	prices                      schedule
 	minimum, step, maximum      int64 // the quantity rule; maximum is -1 if there is none
 	sku, currency, title, image []byte
+	following                   int // bytes in the page after this record
 }
 
 func hashSKU(canonical string) uint32 { return uint32(xxhash.Sum64String(canonical)) }
@@ -78,12 +79,15 @@ func (t *priceTable) at(place uint32) packedPrice {
 		}
 		return b
 	}
-	return packedPrice{
+	p := packedPrice{
 		uint32(number()),
 		schedule{number(), number(), number(), number()},
 		number(), number(), number(),
 		text(), text(), text(), text(),
+		0,
 	}
+	p.following = len(rest)
+	return p
 }
 
 // find returns the record in the given currency whose SKU is exactly sku. Failing that, it returns the earliest record

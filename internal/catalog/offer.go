@@ -137,6 +137,9 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 	if !r.put(&o) {
 		return
 	}
+	if it.unlisted {
+		r.catalog.Unlist(code)
+	}
 	if regular.Amount == 0 {
 		r.tally(price, "the product costs 0, so it is free; correct the price or withdraw the product, unless this is intended")
 	} else if o.sale != nil && o.sale.Amount == 0 {

@@ -150,6 +150,8 @@ type reader struct {
 
 	listedWarnings map[warningKind]int
 
+	visibilityColumns []int // nil until the first row; see unlisted
+
 	skipped     []Message // about products that are not sold because of a mistake
 	moreSkipped int
 

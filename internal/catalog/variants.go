@@ -18,6 +18,7 @@ type item struct {
 	moreSKUs          []string // further products with the same row
 	options           []string // the values that distinguish it from other variants
 	withdrawn         bool
+	unlisted          bool   // it is sold, but not shown
 	stock             *int64 // nil if it is unlimited
 	soldSingly        bool
 	soldOutStatus     string // the status, if it says that the product is sold out
@@ -31,6 +32,7 @@ type item struct {
 type parent struct {
 	title, image          string
 	withdrawn, soldSingly bool
+	unlisted              bool
 	soldOutStatus         string
 	stock                 *int64
 	*lead                 // set only for a leadRow
@@ -67,6 +69,7 @@ func (r *reader) processRow() {
 		r.inheritCells(it)
 	}
 	it.withdrawn = r.withdrawn() || role == externalRow || it.withdrawn
+	it.unlisted = it.unlisted || r.unlisted()
 	if r.sheetNotes.LackResults() && !r.checkFormulas(role, it.withdrawn) {
 		return
 	}
@@ -147,10 +150,12 @@ func (r *reader) groupByTitle(it *item) {
 		it.title = cmp.Or(r.cell(title), of.title)
 		it.image = cmp.Or(of.image, it.image)
 		it.withdrawn = it.withdrawn || of.withdrawn
+		it.unlisted = it.unlisted || of.unlisted
 		return
 	}
 	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
 		it.withdrawn = r.parentOf(name).withdrawn
+		it.unlisted = it.unlisted || r.parentOf(name).unlisted
 	}
 	r.setParent(name, it.asParent())
 }
@@ -173,6 +178,7 @@ func (r *reader) groupByReference(it *item, role role) bool {
 	it.title = cmp.Or(it.title, of.title)
 	it.image = cmp.Or(it.image, of.image)
 	it.withdrawn = it.withdrawn || of.withdrawn
+	it.unlisted = it.unlisted || of.unlisted
 	it.soldSingly = it.soldSingly || of.soldSingly
 	r.inheritStockStatus(it, of)
 	if r.sharesStock() {
@@ -228,6 +234,7 @@ func (r *reader) inheritCells(it *item) {
 	it.title = of.title
 	it.image = cmp.Or(it.image, of.image)
 	it.withdrawn = of.withdrawn
+	it.unlisted = of.unlisted
 	r.inheritStockStatus(it, of)
 	if r.cell(sku) == "" && !it.ownPrice {
 		it.sku = of.sku
@@ -254,6 +261,7 @@ func (r *reader) follow(f followers) {
 func (it *item) asParent() *parent {
 	return &parent{
 		title: it.title, image: it.image, withdrawn: it.withdrawn, soldSingly: it.soldSingly, soldOutStatus: it.soldOutStatus, stock: it.stock,
+		unlisted: it.unlisted,
 	}
 }
 
