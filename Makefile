@@ -35,7 +35,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
-	fuzz-smoke endure-short example-check guide-check deploy-check peers-check build module-check package-check
+	fuzz-smoke endure-short example-check guide-check agents-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
@@ -61,7 +61,7 @@ check: fmt-check lint generate-check test ## run the quick checks: format, linte
 
 test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo unless you are root)
 	@.ci/deps
-	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/example test/e2e/customer/provider web clients/js examples/nextjs .ci/openapi,$(dir)/node_modules/.package-lock.json)
+	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/browser/agents test/example test/e2e/customer/provider web clients/js examples/nextjs .ci/openapi,$(dir)/node_modules/.package-lock.json)
 
 tools-dir:
 	@echo '$(TOOLS)'
@@ -268,6 +268,9 @@ example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node
 
 guide-check: ## build the Django shop of docs/first-shop.md, and buy with its test bank and a fake of Stripe (Django, Stripe's library)
 	@$(RELEASE) ./test/guide
+
+agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)
+	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestAgentClients$$'
 
 deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy

@@ -35,6 +35,7 @@ GET    /v1/carts/{cart_id}/explanation                 401    401   401         
 GET    /v1/carts/{cart_id}/obstacles                   401    401   401         401    401          403      403   403        403          403       200   200     401
 POST   /v1/carts/{cart_id}/quote                       404    200   404         404    404          404      404   200        404          404       403   403     401
 POST   /v1/carts/{cart_id}/tokens                      403    403   403         403    403          403      403   201        404          404       403   403     401
+POST   /v1/carts/{cart_id}/handoff                     404    404   404         404    404          404      404   404        404          404       403   403     401
 POST   /v1/carts/{cart_id}/checkout                    404    200   404         404    404          404      404   200        404          404       403   403     401
 GET    /v1/checkouts/{checkout_id}                     404    200   404         404    404          404      404   200        404          404       200   200     401
 POST   /v1/checkouts/{checkout_id}/cancel              404    200   404         404    404          404      404   200        404          404       403   403     401
@@ -78,6 +79,7 @@ GET    /v1/carts/{cart_id}/explanation                 401    401   401         
 GET    /v1/carts/{cart_id}/obstacles                   401    401   401         401    401          403      403   403        403          403       200   200     401
 POST   /v1/carts/{cart_id}/quote                       404    404   404         404    404          200      404   200        200          404       403   403     401
 POST   /v1/carts/{cart_id}/tokens                      403    403   403         403    403          403      403   422        422          404       403   403     401
+POST   /v1/carts/{cart_id}/handoff                     404    404   404         404    404          404      404   404        404          404       403   403     401
 POST   /v1/carts/{cart_id}/checkout                    404    404   404         404    404          200      404   200        200          404       403   403     401
 GET    /v1/checkouts/{checkout_id}                     404    404   404         404    404          200      404   200        200          404       200   200     401
 POST   /v1/checkouts/{checkout_id}/cancel              404    404   404         404    404          200      404   200        200          404       403   403     401

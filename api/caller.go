@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"hash/maphash"
@@ -32,6 +33,9 @@ type caller struct {
 	customer  string    // customer ID, from the JWT or Cart-Customer
 	jwt       string    // unverified until resolveCustomer has run
 	jwtExpiry time.Time // when the JWT stops being accepted
+
+	platform  bool   // a shopping agent's request comes from an address in Guard.Platforms
+	agentCart string // the id, with its key, of the cart that a shopping agent's request names
 }
 
 // authenticator holds the keys and settings for identifying callers.
@@ -161,8 +165,11 @@ func (c *caller) revoked() bool {
 
 // limited reports whether client limits apply to r. They apply to customers too, because anyone can register an
 // account. They do not apply if a server creates a cart for a shopper, who has no identity yet: the server's address
-// would make all shoppers share one limit.
+// would make all shoppers share one limit. The same goes for a known platform of shopping agents.
 func (c *caller) limited(r *http.Request) bool {
+	if c.platform {
+		return c.agentCart != ""
+	}
 	return !c.isBackEnd() && (!c.actsForShopper() || namesShopper(r))
 }
 
@@ -215,14 +222,14 @@ func (c *caller) checkAgent(r *http.Request) error {
 
 var shopperSeed = maphash.MakeSeed()
 
-// shopperAddr returns the key by which a Shopper request is limited. It is a hash of the customer or the token, placed
-// in 100::/64, which no client can have. [RFC 6666] Shoppers thus share the bounded tables of addresses.
+// shopperAddr returns the key by which a Shopper request or an agent's request is limited. It is a hash of the customer or
+// the token, placed in 100::/64, which no client can have. [RFC 6666] Shoppers thus share the bounded tables of addresses.
 //
 // A guest is identified by the token, not by the cart's ID, so that knowing the ID is not enough to exhaust the limit.
-func shopperAddr(r *http.Request) netip.Addr {
+func (c *caller) shopperAddr(r *http.Request) netip.Addr {
 	shopper := [2]string{r.Header.Get("Cart-Customer")}
 	if shopper[0] == "" {
-		shopper[1] = r.Header.Get("Cart-Token")
+		shopper[1] = cmp.Or(c.agentCart, r.Header.Get("Cart-Token"))
 	}
 	addr := [16]byte{0: 1}
 	binary.BigEndian.PutUint64(addr[8:], maphash.Comparable(shopperSeed, shopper))

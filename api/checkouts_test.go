@@ -93,6 +93,10 @@ func TestWithoutALedger(t *testing.T) {
 	m := openFullShop(t)
 	s := m.with(func(o *Options) { o.Checkouts = nil })
 	for route := range routes() {
+		if route == "POST "+handoffRoute { // a scene's cart is not an agent's
+			s.handOff(s.agent().create("").ref(), true).want(200)
+			continue
+		}
 		c := m.guestScene()
 		if a := s.send(c.request(route, m.credentialsFor(route, c)...)); strings.Contains(route, "/checkout") || route == "GET "+holdsRoute || route == "GET "+limitsRoute {
 			a.wantProblem(503, "checkout-unavailable", "")

@@ -4,6 +4,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
 	"cartd/internal/engine/overload"
+	"cartd/internal/engine/ucp"
 )
 
 const (
@@ -24,6 +25,7 @@ const (
 	ticketsRoute     = cartRoute + ticketsPath
 	quoteRoute       = cartRoute + "/quote"
 	tokensRoute      = cartRoute + "/tokens"
+	handoffRoute     = cartRoute + "/handoff"
 	explanationRoute = cartRoute + "/explanation"
 	obstaclesRoute   = cartRoute + "/obstacles"
 	myCartRoute      = "/v1/me/cart"
@@ -46,6 +48,11 @@ const (
 	limitsRoute      = "/v1/sales-limits"
 
 	availabilityRoute = "/v1/availability"
+
+	discoveryRoute = "/.well-known/ucp"
+	agentBase      = "/ucp/{release}"
+	profileRoute   = agentBase + "/profile"
+	mcpRoute       = agentBase + "/mcp"
 )
 
 // endpoints has a row for each operation of openapi.yaml. A GET row covers HEAD too.
@@ -83,6 +90,10 @@ var endpoints = []endpoint{
 	{method: "GET", pattern: eventsRoute, audience: holdersOrStaff},
 	{method: "POST", pattern: ticketsRoute, audience: holdersOrStaff, priority: overload.Read},
 	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: rules.WireSelling},
+	{
+		method: "POST", pattern: handoffRoute, handle: (*Server).handOffCart, audience: cartHolders, body: jsonBody,
+		priority: overload.Opening, since: wire.Agents,
+	},
 	{
 		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: bodyOfQuote,
 		since: rules.WireSelling, fields: []newInput{added(wire.Orders, "line_item_ids")},
@@ -187,4 +198,19 @@ var endpoints = []endpoint{
 	// The node.
 	{method: "GET", pattern: "/readyz", handle: (*Server).GetReadiness, audience: unchecked},
 	{method: "GET", pattern: "/openapi.yaml", handle: (*Server).GetOpenAPI, audience: unchecked},
+}
+
+// agentEndpoints has a row for each route of UCP, which has specifications of its own. Their audience is everyone, and they need
+// [wire.Agents].
+var agentEndpoints = []endpoint{
+	{method: "GET", pattern: discoveryRoute},
+	{method: "GET", pattern: profileRoute},
+	{method: "POST", pattern: mcpRoute, body: jsonBody}, // a tool call then takes the row of its REST route
+	{method: "POST", pattern: agentBase + "/carts", waitsFor: theCatalog | theShop, body: jsonBody, stores: newCart},
+	{method: "GET", pattern: agentBase + ucp.CartPath, waitsFor: theShop},
+	{method: "PUT", pattern: agentBase + ucp.CartPath, waitsFor: theCatalog | theShop, body: jsonBody},
+	{method: "POST", pattern: agentBase + ucp.CartPath + "/cancel", waitsFor: theShop},
+	{method: "POST", pattern: agentBase + "/catalog/search", waitsFor: theShop, body: jsonBody, stores: nothing, priority: overload.Read},
+	{method: "POST", pattern: agentBase + "/catalog/lookup", waitsFor: theShop, body: jsonBody, stores: nothing, priority: overload.Read},
+	{method: "POST", pattern: agentBase + "/catalog/product", waitsFor: theShop, body: jsonBody, stores: nothing, priority: overload.Read},
 }

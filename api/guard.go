@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"cartd/api/internal/clientlimit"
 	"cartd/cart/rules"
@@ -45,6 +44,9 @@ type Guard struct {
 	DailyPayments int
 	// PageBytes is the number of bytes that an address may download per 10 s through [LimitPages].
 	PageBytes int
+	// Platforms lists the addresses of known platforms of shopping agents. On the routes of UCP, only the limits of each cart
+	// apply to them.
+	Platforms []netip.Prefix
 }
 
 func newClientFinder(g Guard) clientlimit.Finder {
@@ -142,8 +144,8 @@ func (s *Server) rejectWhileRefused(refused func() bool) MiddlewareFunc {
 
 // guards returns the middleware chains for the API's routes: direct for ordinary requests, and streams for event
 // streams.
-func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
-	g, counters := o.Guard, newLimitCounters(o.Metrics)
+func (s *Server) guards(o Options, counters limitCounters) (direct, streams chi.Middlewares) {
+	g := o.Guard
 	if o.Shedder != nil {
 		direct = append(direct, s.shed(o.Shedder))
 		streams = append(streams, s.shed(o.Shedder))
@@ -154,7 +156,7 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	}
 	if g.Rate > 0 {
 		l := newLimiter(g.Rate, g.Burst)
-		requests := newConcurrencyLimiter(g.Burst, "requests", time.Second, counters.concurrency)
+		requests := newConcurrencyLimiter(g.Burst, "requests", requestRetry, counters.concurrency)
 		followers := newConcurrencyLimiter(cmp.Or(g.ClientStreams, g.Burst), "event streams", streamRetry, counters.streams)
 		direct = append(direct, s.limitRate(g, l, counters.requests, requests))
 		streams = append(streams, s.limitRate(g, l, counters.requests, followers))

@@ -56,7 +56,7 @@ func openFullShop(t testing.TB, configure ...func(*Options, *cart.Options)) *ful
 		co.Now = func() time.Time { return began.Add(co.Elapsed()) }
 	})...)
 	m.ledger = sales
-	m.shop = m.withLedger(sales)
+	m.shop = m.withLedger(sales).with(withAgents(nil))
 	return m
 }
 
@@ -214,6 +214,7 @@ func (c scene) request(route string, headers ...string) *http.Request {
 		"POST /v1/carts/{cart_id}/operations":                 `{"operations":[{"type":"clear"}]}`,
 		"POST /v1/me/cart/merge":                              c.mergeBody(),
 		"POST /v1/checkouts/{checkout_id}/complete":           `{"order_id":"A-1"}`,
+		"POST " + handoffRoute:                                `{"key":"` + rules.NewToken().String() + `"}`,
 		"POST " + linkRoute:                                   `{"from_customer_id":"former"}`,
 		"PATCH " + paymentRoute:                               `{"reference":"pi_1"}`,
 	}[route]

@@ -58,6 +58,9 @@ func newLimiter(perSecond, burst int) *limiter {
 	return l
 }
 
+// requestRetry is the Retry-After for a client with too many concurrent requests.
+const requestRetry = time.Second
+
 // streamRetry is the Retry-After for a client with too many event streams. It is long because a stream usually ends
 // only when a shopper closes a page.
 const streamRetry = time.Minute
@@ -88,22 +91,23 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 			}
 			client := clients.Addr(r)
 			network, who := clientlimit.Network(client, clientlimit.SubnetBits), "this IP address"
-			if c.actsForShopper() {
-				network, who = shopperAddr(r), "this shopper"
+			byShopper := c.actsForShopper() || c.agentCart != ""
+			if byShopper {
+				network, who = c.shopperAddr(r), "this shopper"
 			}
-			viaUntrustedProxy := !c.actsForShopper() && clients.IsUnconfiguredProxy(r, client)
+			viaUntrustedProxy := !byShopper && clients.IsUnconfiguredProxy(r, client)
 			if viaUntrustedProxy {
 				s.sharing.foundProxy(client)
 			}
 			left, ok := l.Take(network, time.Now())
-			if 2*left < g.Burst && !c.actsForShopper() { // early, so that the warning can precede the first rejection
+			if 2*left < g.Burst && !byShopper { // early, so that the warning can precede the first rejection
 				s.sharing.observe(r, client)
 			}
 			h := w.Header()
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.remaining[left]
 			if ok {
 				if !concurrent.Acquire(network) {
-					if !c.actsForShopper() {
+					if !byShopper {
 						s.sharing.observe(r, client)
 					}
 					detail := who + " has reached its limit of " + strconv.Itoa(concurrent.Max()) + " concurrent " + concurrent.noun

@@ -201,7 +201,9 @@ func (x *exchange) Write(b []byte) (int, error) {
 	}
 	n, err := x.ResponseWriter.Write(b)
 	x.bytes += int64(n)
-	x.observer.written.Add(float64(n))
+	if _, held := x.ResponseWriter.(*heldResponse); !held {
+		x.observer.written.Add(float64(n))
+	}
 	return n, err
 }
 

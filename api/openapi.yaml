@@ -754,6 +754,51 @@ paths:
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/carts/{cart_id}/handoff:
+    parameters:
+      - $ref: '#/components/parameters/CartID'
+    post:
+      operationId: HandOffCart
+      tags: [carts]
+      summary: Take over a shopping agent's cart
+      description: |
+        A shopping agent gives its shopper a link with the code `CART_ID.KEY`. With that key, this returns the cart's lines that
+        have no options. The first request with `claim` also gets a `Cart-Token`, and the agent can still change the lines.
+
+        Returns 404 for a wrong key, for a cart that is canceled, expired or merged, and without `--ucp-url`.
+      security:
+        - {}
+        - APIKey: []
+      parameters:
+        - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/HandoffRequest'}
+            example: {key: q3Jx0m9YbT1uVw7ZkP2sLd8HcN4eRf6GaB5iXo0WyEU, claim: true}
+      responses:
+        '200':
+          description: The cart's lines, and the token if this was the first claim.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Handoff'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/carts/{cart_id}/explanation:
     parameters:
       - $ref: '#/components/parameters/CartID'
@@ -3080,6 +3125,35 @@ components:
       properties:
         token: {description: The secret to send as `Cart-Token`., type: string, pattern: '^[A-Za-z0-9_-]{43}$'}
         expires_at: {description: The time after which the token no longer grants access., type: string, format: date-time}
+
+    HandoffRequest:
+      description: The key from a shopping agent's link. `null` is the same as omitting a field.
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {description: The part of the link's code after the dot., type: string, pattern: '^[A-Za-z0-9_-]{43}$', example: q3Jx0m9YbT1uVw7ZkP2sLd8HcN4eRf6GaB5iXo0WyEU}
+        claim: {description: Whether to ask for the cart's token. The default is false., type: boolean, nullable: true}
+
+    Handoff:
+      description: What the recipient of a shopping agent's link learns of its cart.
+      type: object
+      required: [currency, line_items, token]
+      properties:
+        currency: {description: The cart's ISO 4217 currency., type: string}
+        line_items:
+          description: The lines that have no options.
+          type: array
+          items: {$ref: '#/components/schemas/HandoffLine'}
+        token: {description: 'The secret to send as `Cart-Token`, or `null` unless this was the first claim.', type: string, nullable: true}
+
+    HandoffLine:
+      description: A line of a shopping agent's cart.
+      type: object
+      required: [sku, quantity]
+      properties:
+        sku: {description: The product's SKU., type: string}
+        quantity: {description: The number of units., type: integer}
 
     QuoteCreate:
       description: The parameters of a quote. `null` is the same as omitting a field.

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 
+	"cartd/internal/base/wire"
 	"cartd/internal/engine/overload"
 )
 
@@ -56,6 +57,7 @@ const (
 	pathValue
 	copyOfCart  // in the ledger
 	onlyAttempt // a payment attempt, which has a quota of its own; the body is not stored
+	nothing     // not even the body
 )
 
 // newInput names fields or parameters that were added to an endpoint later.
@@ -83,6 +85,10 @@ var endpointsByPattern = make(map[string][]endpoint)
 
 func init() {
 	for _, e := range endpoints {
+		endpointsByPattern[e.pattern] = append(endpointsByPattern[e.pattern], e)
+	}
+	for _, e := range agentEndpoints {
+		e.audience, e.since = everyone, wire.Agents
 		endpointsByPattern[e.pattern] = append(endpointsByPattern[e.pattern], e)
 	}
 }

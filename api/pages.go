@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/api/internal/clientlimit"
+	"cartd/internal/engine/ucp"
 )
 
 const (
@@ -16,8 +17,8 @@ const (
 )
 
 // LimitPages limits each client address to Guard.PageBytes of web pages, their assets and the OpenAPI document.
-// Requests for /v1/ and /readyz are exempt. Pages have their own quota because one page load would otherwise use up the
-// client's API rate limit.
+// Requests for /v1/ and /readyz, and those of agents, are exempt. Pages have their own quota because one page load would
+// otherwise use up the client's API rate limit.
 func LimitPages(o Options, next http.Handler) http.Handler {
 	pages, counter := clientlimit.NewQuota(o.Guard.PageBytes, pagePeriod), newLimitCounter(o.Metrics, "pages")
 	if pages == nil {
@@ -25,7 +26,8 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 	}
 	s, clients := &Server{log: o.Logger, sharing: newSharingDetector(o)}, newClientFinder(o.Guard)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/readyz" {
+		ofAgent := o.Agents != nil && strings.HasPrefix(r.URL.Path, ucp.Base(""))
+		if ofAgent || strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/readyz" {
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -64,7 +64,7 @@ func (p *payers) quotaOf(c *caller, r *http.Request) (*clientlimit.Quota, netip.
 	case !c.limited(r):
 		return nil, netip.Addr{}
 	case c.actsForShopper():
-		return p.quota, shopperAddr(r)
+		return p.quota, c.shopperAddr(r)
 	}
 	return p.quota, clientlimit.Network(p.clients.QuotaAddr(r), clientlimit.SiteBits)
 }

@@ -29,8 +29,9 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 			}
 			address := clients.QuotaAddr(r)
 			client, now := clientlimit.Network(address, clientlimit.SiteBits), time.Now()
-			if c.actsForShopper() {
-				client = shopperAddr(r)
+			byShopper := c.actsForShopper() || c.platform
+			if byShopper {
+				client = c.shopperAddr(r)
 			}
 			made, size := 0, footprint(r)
 			stores := endpointOf(r).stores
@@ -54,7 +55,7 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 			if forSpace > forCarts {
 				counter, flag, action = counters.bytes, "--daily-bytes", "write "+strconv.Itoa(g.DailyBytes)+" bytes"
 			}
-			if c.actsForShopper() {
+			if byShopper {
 				s.fail(w, r, counter.reject(max(forCarts, forSpace), "daily limit reached: a shopper can "+action+" per day"))
 				return
 			}
@@ -74,7 +75,7 @@ func (s *Server) warnOfDailyLimit(client netip.Addr, flag string) {
 // client that is over its quota.
 func usesStorage(r *http.Request) bool {
 	e := endpointOf(r)
-	if e.stores == onlyAttempt {
+	if e.stores == onlyAttempt || e.stores == nothing {
 		return false
 	}
 	return e.body != noBody || e.stores != onlyBody

@@ -16,6 +16,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/engine/ucp"
 )
 
 // forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because
@@ -105,6 +106,8 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id rules.I
 	case named != "":
 		id, _ = rules.ParseID(named) // a malformed ID becomes zero, as in Server.request
 		return id, true
+	case callerOf(w).agentCart != "":
+		return ucp.ParseRef(callerOf(w).agentCart).Cart, true
 	case endpointOf(r).ofMyCart:
 		currency, err := currencyOf(r)
 		if err == nil {
@@ -339,6 +342,8 @@ func (y *relay) isOwnerSpecific(problem string) bool {
 	switch problem {
 	case unauthorized.name:
 		return callerOf(y.w).jwt != "" // this node has already verified the JWT
+	case notFound.name: // the owner does not serve shopping agents yet
+		return y.in.Pattern == handoffRoute || strings.HasPrefix(y.in.Pattern, agentBase)
 	case string(rules.CustomersUnavailable):
 		return true
 	case string(checkout.Unavailable): // a slow failure means that the ledger itself is down, for every node

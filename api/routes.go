@@ -22,6 +22,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/store"
 	"cartd/internal/engine/payment"
+	"cartd/internal/engine/ucp"
 )
 
 // Options configures the HTTP API. Only Service is required.
@@ -33,6 +34,8 @@ type Options struct {
 	Quotes *quote.Service
 	// Payments takes payments through the shop's payment endpoint. If it is nil, the routes pay and settle return 503.
 	Payments *payment.Service
+	// Agents serves shopping agents. If it is nil, the routes of UCP and the hand-off return 404.
+	Agents *ucp.Service
 	// Dev grants all scopes to callers without an API key.
 	Dev bool
 	// Relayed is non-nil if this handler serves only requests that other nodes forward. It reports whether the node
@@ -96,6 +99,7 @@ type Server struct {
 
 	payments *payment.Service
 	payers   *payers
+	agents   *ucp.Service
 }
 
 var _ ServerInterface = (*Server)(nil)
@@ -107,7 +111,7 @@ var document []byte
 func New(o Options) http.Handler {
 	s := &Server{
 		service: o.Service, checkouts: o.Checkouts, quotes: o.Quotes, durability: o.Durability,
-		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger,
+		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger, agents: o.Agents,
 	}
 	if s.quotes == nil && o.Service != nil {
 		s.quotes = quote.New(quote.Options{Carts: o.Service})
@@ -145,7 +149,8 @@ func New(o Options) http.Handler {
 			header: http.Header{"Allow": {allow}},
 		})
 	})
-	direct, streams := s.guards(o)
+	counters := newLimitCounters(o.Metrics)
+	direct, streams := s.guards(o, counters)
 	HandlerWithOptions(s, ChiServerOptions{
 		BaseRouter: mux.With(direct...),
 		ErrorHandlerFunc: func(w http.ResponseWriter, r *http.Request, err error) {
@@ -153,6 +158,9 @@ func New(o Options) http.Handler {
 		},
 	})
 	s.addRoutes(mux, direct)
+	if s.agents != nil {
+		s.addAgentRoutes(mux, direct, o.Guard, counters)
+	}
 	mux.With(streams...).Get(eventsRoute, func(w http.ResponseWriter, r *http.Request) {
 		s.FollowCart(w, r, cartIDOf(r))
 	})

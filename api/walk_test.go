@@ -175,7 +175,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		if !w.checkOutcome(c) {
 			undecided = append(undecided, c)
 		}
-		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute { // the call does not change this cart
+		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute || c.path == handoffRoute { // the call does not change this cart
 			continue
 		}
 		erased = erased || c.answer.status == http.StatusNoContent
@@ -214,6 +214,11 @@ func (w *walk) prepare(t trial) call {
 	if !strings.HasPrefix(path, cartsRoute) {
 		defer func(known map[string]string) { w.known = known }(w.known)
 		w.known = w.separateFixtures(path, header)
+	}
+	if path == handoffRoute {
+		defer func(known map[string]string) { w.known = known }(w.known)
+		a := w.agent().create("")
+		w.known = map[string]string{"cart_id": a.ref().Cart.String(), "key": a.ref().Key.String()}
 	}
 	for _, ref := range t.parameters {
 		p := ref.Value

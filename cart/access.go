@@ -11,6 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // Access holds a caller's credentials for a cart.
@@ -24,6 +25,8 @@ type Access struct {
 	// Expires is when the proof of Customer, such as a JWT, stops being valid, or zero if it never does. It limits the
 	// caller's tickets and sets [Follower.Deadline]. The caller must reject a proof that has already expired.
 	Expires time.Time
+	// AgentKey grants access to the guest cart that a shopping agent has created. The caller must show the agent only its lines.
+	AgentKey *rules.Token
 
 	follows  bool
 	inspects bool // may also access a merged or expired cart
@@ -42,10 +45,15 @@ func (s *Service) grants(a Access, state *crdt.State, now time.Time) (deadline t
 	} else if a.Trusted {
 		return time.Time{}, true
 	}
+	switch {
+	case a.Token != nil && a.Token.Opens(state):
+		return time.Time{}, true
+	case a.AgentKey != nil:
+		return time.Time{}, handoff.HasKey(state, *a.AgentKey)
+	case handoff.Contested(state): // an extra token or a ticket may be that of either claimant
+		return time.Time{}, false
+	}
 	if a.Token != nil {
-		if a.Token.Opens(state) {
-			return time.Time{}, true
-		}
 		if expires, ok := a.Token.Expiry(state); ok && now.Before(expires) {
 			return expires, true
 		}
@@ -96,6 +104,14 @@ func (s *Service) authorize(state *crdt.State, a Access) error {
 		return clock.ExpiredError(state.Lifetime)
 	}
 	return nil
+}
+
+// reauthorize returns an error if state, which is newer than the one that the caller was authorized for, has a rival claim.
+func (s *Service) reauthorize(state *crdt.State, a Access) error {
+	if !handoff.Contested(state) {
+		return nil
+	}
+	return s.authorize(state, a)
 }
 
 // authorizeWrite is like authorize, for a caller that is about to observe the latest state. It reports an erasure only

@@ -41,7 +41,7 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 	if s.table.HasExpired(c) {
 		c = nil
 	}
-	expected := !c.Empty() || a.Token != nil
+	expected := !c.Empty() || a.Token != nil || a.AgentKey != nil
 	scope := scopeFor(a, c)
 	mayBeInFlight := expected || a.Customer != "" || a.inspects
 	if !mayBeInFlight {
@@ -89,7 +89,7 @@ func scopeFor(a Access, c *rules.Context) source.Scope {
 		return source.ByCustomerContext
 	case !c.Empty():
 		return source.ByContext
-	case a.Token != nil || a.Ticket != nil:
+	case a.Token != nil || a.Ticket != nil || a.AgentKey != nil:
 		return source.ByToken
 	case a.Customer != "":
 		return source.ForCustomer

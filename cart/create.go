@@ -17,39 +17,49 @@ import (
 func (s *Service) Create(ctx context.Context, a Access, currency string, steps []rules.Step, want store.Durability) (
 	rules.ID, rules.Token, Result, error,
 ) {
-	fail := func(err error) (rules.ID, rules.Token, Result, error) {
-		s.countWrite(store.Reached{}, err)
+	var id rules.ID
+	var result Result
+	token := rules.NewToken()
+	err := s.limits.CheckNewCart(currency, steps)
+	if err == nil {
+		id, result, err = s.create(ctx, a, want, s.pricing.newLookups(), func(by rules.Editor) (rules.Outcome, error) {
+			return by.Create(ctx, currency, token, steps)
+		})
+	}
+	s.countWrite(result.Reached, err)
+	if err != nil {
 		return rules.ID{}, rules.Token{}, Result{}, err
 	}
-	if err := s.limits.CheckNewCart(currency, steps); err != nil {
-		return fail(err)
-	}
+	return id, token, result, nil
+}
+
+// createFunc computes a new cart.
+type createFunc = func(by rules.Editor) (rules.Outcome, error)
+
+// create is the path of every new guest cart.
+func (s *Service) create(ctx context.Context, a Access, want store.Durability, live *lookups, first createFunc) (rules.ID, Result, error) {
 	if err := cmp.Or(s.env.Clock.CheckWritable(), s.table.CheckWritable(want)); err != nil {
-		return fail(err)
+		return rules.ID{}, Result{}, err
 	}
-	id, token := s.newID(), rules.NewToken()
+	id := s.newID()
 	by := s.editor(a)
 	by.Replica = resident.NewReplicaID()
-	outcome, err := s.firstState(ctx, by, currency, token, steps)
+	outcome, err := s.firstState(ctx, by, live, first)
 	if err != nil {
-		return fail(err)
+		return rules.ID{}, Result{}, err
 	}
 	state, reached, err := s.table.Create(ctx, id, by.Replica, outcome, want)
 	if err != nil {
-		return fail(err)
+		return rules.ID{}, Result{}, err
 	}
-	s.countWrite(reached, nil)
-	return id, token, Result{State: state, Steps: outcome.Steps, Reached: reached}, nil
+	return id, Result{State: state, Steps: outcome.Steps, Reached: reached}, nil
 }
 
 // firstState computes a new cart, after looking up the products of its lines if necessary.
-func (s *Service) firstState(ctx context.Context, by rules.Editor, currency string, token rules.Token, steps []rules.Step) (
-	rules.Outcome, error,
-) {
-	live := s.pricing.newLookups()
+func (s *Service) firstState(ctx context.Context, by rules.Editor, live *lookups, first createFunc) (rules.Outcome, error) {
 	defer live.finish()
 	for {
-		if outcome, err := live.review(live.attach(by).Create(ctx, currency, token, steps)); !errors.Is(err, errLookUp) {
+		if outcome, err := live.review(first(live.attach(by))); !errors.Is(err, errLookUp) {
 			return outcome, err
 		}
 		live.fetchForWrite(ctx, s)

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // Follower yields successively newer durable states of a cart. It is not safe for concurrent use.
@@ -23,6 +24,7 @@ type Follower struct {
 	awaited    *rules.Context  // the client's context, until a state includes it
 	watch      *resident.Watch // renewed before each read
 	subscribed bool            // this node owned the cart at the last check, and so receives all its changes
+	backEnd    bool            // the caller may go on following a cart that gets a rival claim
 	unread     bool            // a notification has been consumed, but the cart has not been read since
 }
 
@@ -37,6 +39,7 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	}
 	f.remember(state)
 	f.deadline = s.followDeadline(a, state)
+	f.backEnd = a.Trusted && a.Customer == ""
 	if len(state.VV) == 0 { // only the customer can read a cart that does not exist yet
 		f.access.Customer = a.Customer
 	}
@@ -118,6 +121,8 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 			return nil, nil // f.unread makes the next call read the cart
 		case err != nil:
 			return nil, err
+		case !f.backEnd && handoff.Contested(state):
+			return nil, rules.ErrNotFound
 		}
 		f.unread = false
 		fresh := f.awaited != nil || !f.seen.Descends(state.VV) || f.dormant != rules.StandsIn(state)

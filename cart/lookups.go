@@ -25,6 +25,7 @@ var errLookUp = errors.New("cart: the edit needs a catalog lookup")
 type lookups struct {
 	pricing  *pricing
 	forQuote bool // stale listings do not count, and a listing does not change unless the request fetches it
+	strict   bool // a write fetches the stale listings that it used, because its edit may hide a rejection
 	currency string
 	items    map[string]knownItem // by line key; a write records only the items that are not fresh
 	wanted   []string             // the keys to fetch next
@@ -45,6 +46,14 @@ func (p *pricing) newLookups() *lookups {
 		return nil
 	}
 	return &lookups{pricing: p}
+}
+
+func (p *pricing) newStrictLookups() *lookups {
+	l := p.newLookups()
+	if l != nil {
+		l.strict = true
+	}
+	return l
 }
 
 // Covers implements [rules.LiveListings].
@@ -189,8 +198,9 @@ func (l *lookups) review(outcome rules.Outcome, err error) (rules.Outcome, error
 	if l == nil || l.waited >= CatalogWait {
 		return outcome, err
 	}
+	mayBeRejected := err != nil || l.strict
 	for key, item := range l.items {
-		if err != nil && item.freshness == Stale {
+		if mayBeRejected && item.freshness == Stale {
 			l.want(key)
 		}
 	}

@@ -64,7 +64,7 @@ func (s *Service) awaitReadable(ctx context.Context, r *resident.Cart, a Access,
 	if r.Durable().Erased {
 		return rules.ErrNotFound
 	}
-	return nil
+	return s.reauthorize(r.Durable(), a)
 }
 
 // AppendContext appends the encoded context of v to b, in a format that all nodes can read.

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // Request is a list of commands for one cart. They are applied in order, and atomically.
@@ -121,6 +122,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		if err := cmp.Or(s.env.Clock.CheckWritable(), r.CheckWritable(q.Durability)); err != nil {
 			return err
 		}
+		handoff.Depend(from, outcome.Delta)
 		ch = r.Append(outcome.Delta, from, outcome.State, q.Durability)
 		result.Before, result.State = from, ch.State()
 		if result.State.Erased { // a peer's tombstone arrived during the edit
@@ -131,7 +133,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	})
 	if ch != nil {
 		result.Reached, err = r.Await(ctx, ch, q.Durability)
-		if err != nil {
+		if err := cmp.Or(err, s.reauthorize(result.State, q.Access)); err != nil {
 			return Result{}, err
 		}
 		return result, nil
@@ -149,6 +151,9 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		return Result{}, err
 	case r.Durable().Erased:
 		return Result{}, rules.ErrNotFound
+	}
+	if err := s.reauthorize(r.Durable(), q.Access); err != nil {
+		return Result{}, err
 	}
 	result.State = s.visibleState(r.Durable(), q.Access)
 	result.Reached = reached

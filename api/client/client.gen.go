@@ -648,6 +648,38 @@ type GuestExport struct {
 	UndeliveredCheckoutIDs []string `json:"undelivered_checkout_ids,omitempty"`
 }
 
+// Handoff What the recipient of a shopping agent's link learns of its cart.
+type Handoff struct {
+	// Currency The cart's ISO 4217 currency.
+	Currency string `json:"currency"`
+
+	// LineItems The lines that have no options.
+	LineItems []HandoffLine `json:"line_items"`
+
+	// Token The secret to send as `Cart-Token`, or `null` unless this was the first claim.
+	Token *string `json:"token"`
+}
+
+// HandoffLine A line of a shopping agent's cart.
+type HandoffLine struct {
+	// Quantity The number of units.
+	Quantity int `json:"quantity"`
+
+	// SKU The product's SKU.
+	SKU string `json:"sku"`
+}
+
+// HandoffRequest The key from a shopping agent's link. `null` is the same as omitting a field.
+type HandoffRequest struct {
+	// Claim Whether to ask for the cart's token. The default is false.
+	Claim *bool `json:"claim,omitempty"`
+
+	// Key The part of the link's code after the dot.
+	//
+	// Example: q3Jx0m9YbT1uVw7ZkP2sLd8HcN4eRf6GaB5iXo0WyEU
+	Key string `json:"key"`
+}
+
 // Hold A hold of a checkout. See `HoldInput`.
 type Hold struct {
 	DiscountCode *string `json:"discount_code,omitempty"`

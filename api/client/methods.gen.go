@@ -54,6 +54,51 @@ func (c *ClientWithResponses) GetAvailabilityWithResponse(ctx context.Context, c
 	return response, nil
 }
 
+// HandOffCartResponse is the response of [ClientWithResponses.HandOffCartWithResponse].
+type HandOffCartResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *Handoff
+}
+
+// Status returns HTTPResponse.Status.
+func (r HandOffCartResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r HandOffCartResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// HandOffCartWithResponse Take over a shopping agent's cart
+//
+// A shopping agent gives its shopper a link with the code `CART_ID.KEY`. With that key, this returns the cart's lines that
+// have no options. The first request with `claim` also gets a `Cart-Token`, and the agent can still change the lines.
+//
+// Returns 404 for a wrong key, for a cart that is canceled, expired or merged, and without `--ucp-url`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/carts/{cart_id}/handoff (the `HandOffCart` operationId).
+func (c *ClientWithResponses) HandOffCartWithResponse(ctx context.Context, cartID CartID, body HandoffRequest, reqEditors ...RequestEditorFn) (*HandOffCartResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "POST", expand("/v1/carts/%s/handoff", cartID), body, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &HandOffCartResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Handoff
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
 // GetCartObstaclesResponse is the response of [ClientWithResponses.GetCartObstaclesWithResponse].
 type GetCartObstaclesResponse struct {
 	Body         []byte

@@ -78,6 +78,7 @@ type Checkout struct {
 	Watches []watch.Watch // see Row.Watches
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
+	handoff         string    // the cart's handoff.Claims at the opening
 	optionsErased   bool
 	erased          bool
 	claim           rules.Claim

@@ -9,6 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/engine/handoff"
 	"cartd/internal/engine/hold"
 )
 
@@ -60,6 +61,9 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	err = withReview(ctx, opening, err)
 	if err != nil || !opened.Replayed {
 		return opened, err
+	}
+	if err := s.authorizeClaimant(ctx, opened.Checkout, q.Access); err != nil {
+		return Opened{}, err
 	}
 	if !opened.openedFor(q.Selection) {
 		return Opened{}, errOtherSelection
@@ -136,6 +140,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*draft, error) {
 	now := s.now()
 	d.Head = Head{ID: ID(rules.NewID()), Cart: q.Cart, State: Open, CreatedAt: now, ExpiresAt: now.Add(s.ttl).Truncate(time.Millisecond)}
 	d.Customer, _ = rules.CustomerOf(state)
+	d.handoff = handoff.Claims(state)
 	d.ShippingAddress, d.BillingAddress = ifPresent(d.view.ShippingAddress()), ifPresent(d.view.BillingAddress())
 	d.ShippingOption = ifPresent(d.view.ShippingOption())
 	return d, nil

@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/engine/handoff"
 	"cartd/internal/engine/privacy"
 )
 
@@ -59,7 +60,33 @@ func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, err
 	case err != nil:
 		return nil, err
 	}
-	return checkoutAt(row, s.now())
+	c, err := checkoutAt(row, s.now())
+	if err != nil {
+		return nil, err
+	}
+	if err := s.authorizeClaimant(ctx, c, a); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// authorizeClaimant returns an error if c is of a cart that was claimed from an agent, and the caller's access may stem from
+// another claim. Disconnected regions share the ledger, so the claim that this node knows need not be the one that opened c.
+func (s *Service) authorizeClaimant(ctx context.Context, c *Checkout, a cart.Access) error {
+	isBackEnd := a.Trusted && a.Customer == ""
+	if c.handoff == "" || isBackEnd {
+		return nil
+	}
+	state, err := s.carts.Inspect(ctx, c.Cart, trusted, nil)
+	switch {
+	case hasReason(err, rules.NotFound):
+		return ErrNotFound
+	case err != nil:
+		return err
+	case handoff.Contested(state), handoff.Claims(state) != c.handoff:
+		return ErrNotFound
+	}
+	return nil
 }
 
 // authorize returns an error unless the caller may access the checkout. A back end that acts for no customer always

@@ -23,6 +23,7 @@ type goodsExtension struct {
 	OptionsErased  bool               `msgpack:"options_erased,omitempty"`
 	Holds          []storedHold       `msgpack:"holds,omitempty"`
 	Selected       bool               `msgpack:"selected,omitempty"`
+	Handoff        string             `msgpack:"handoff,omitempty"`
 }
 
 type personalExtension struct {
@@ -70,7 +71,7 @@ type (
 )
 
 func (c *Checkout) extensions() (goodsExtension, personalExtension) {
-	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected}
+	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected, Handoff: c.handoff}
 	p := personalExtension{ShippingAddress: (*storedAddress)(c.ShippingAddress), BillingAddress: (*storedAddress)(c.BillingAddress)}
 	for _, a := range c.Adjustments {
 		g.Adjustments = append(g.Adjustments, storeAdjustment(a))
@@ -88,6 +89,7 @@ func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
 	c.ShippingAddress, c.BillingAddress = (*rules.Address)(p.ShippingAddress), (*rules.Address)(p.BillingAddress)
 	c.optionsErased = g.OptionsErased
 	c.Selected = g.Selected
+	c.handoff = g.Handoff
 	c.claim.Lines = c.selection()
 	for _, a := range g.Adjustments {
 		c.Adjustments = append(c.Adjustments, loadAdjustment(a))

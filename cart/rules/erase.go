@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // ErasePart returns the delta that removes the registers, entries and discount codes of part from s. part is a selection from
@@ -17,6 +18,7 @@ func (by Editor) ErasePart(s, part *State) *crdt.Delta {
 	for _, r := range part.Registers {
 		event.Retract(d, r)
 	}
+	handoff.Revoke(s, event, d) // an agent's view lists the lines
 	for _, l := range part.Lines {
 		if s.Line(l.Key) == nil {
 			continue

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // A login merge joins a guest cart into a customer cart as if it were a replica of that cart. Entries are not copied,
@@ -54,8 +55,12 @@ func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 }
 
 // Holds reports whether the customer cart s contains all events of guest, except for the event that marked guest as
-// merged. That is assumed if s has dropped its history from the time of the merge.
+// merged. That is assumed if s has dropped its history from the time of the merge. It is also assumed if two
+// people have claimed guest from an agent, so that the late writes of one never reach the other's customer cart.
 func Holds(s, guest *State) bool {
+	if handoff.Contested(guest) {
+		return true
+	}
 	mark := guest.Registers.Find(registerMerged)
 	marked := mark != nil && !mark.Deleted
 	if cutoff := s.VV.Cutoff(); marked && cutoff != 0 && crdt.DayOf(mark.Stamp.At.Time()) <= cutoff {

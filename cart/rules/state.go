@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // State is the immutable CRDT value of a cart.
@@ -20,6 +21,7 @@ type State = crdt.State
 type OperationID = crdt.OperationID
 
 // Register names. They are short because they are sent and stored once per line. They must never change.
+// Package handoff has those of a shopping agent.
 const (
 	registerCurrency = "c" // cart: currency code
 	registerToken    = "t" // cart: SHA-256 of the token
@@ -124,11 +126,13 @@ func priceOf(line crdt.Registers) (amount int64, ok bool) {
 // TokenHash returns the SHA-256 of a cart's token, and false if the cart has no token.
 func TokenHash(s *State) (hash string, ok bool) { return s.Registers.Get(registerToken) }
 
-// Opens reports whether t is the token of cart s. The comparison takes constant time.
+// Opens reports whether t is the token of cart s, or the one that a shopper has claimed from an agent. The comparison takes
+// constant time.
 func (t Token) Opens(s *State) bool {
 	stored, ok := TokenHash(s)
 	hash := t.hash()
-	return ok && subtle.ConstantTimeCompare([]byte(stored), hash[:]) == 1
+	isFirst := ok && subtle.ConstantTimeCompare([]byte(stored), hash[:]) == 1
+	return isFirst || handoff.HasToken(s, t)
 }
 
 // Version returns a hash of the version vector of s, so states with the same events have the same version on every

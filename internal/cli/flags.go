@@ -37,6 +37,7 @@ type config struct {
 	fullIndex   bool
 	access      accessConfig
 	shop        shopConfig
+	agents      agentsConfig
 	customers   customersConfig
 	checkout    checkoutConfig
 	durability  durabilityConfig
@@ -74,6 +75,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	c.public.flags(f)
 	c.access.flags(f)
 	c.shop.flags(f)
+	c.agents.flags(f)
 	c.customers.flags(f)
 	c.checkout.flags(f)
 	c.durability.flags(f)
@@ -113,6 +115,7 @@ func (c *config) node() node.Config {
 		KeepPrices:      c.access.catalog.keepPrices,
 		LegacyPricing:   c.access.catalog.legacyPricing,
 		Shop:            c.shop.Shop,
+		Agents:          c.agents.Agents,
 		Customers:       c.customers.Customers,
 		Checkout:        c.checkout.Checkout,
 		Durability:      c.durability.level,
@@ -149,6 +152,9 @@ func (c *config) check(given func(flag string) bool) error {
 		return err
 	}
 	if err := c.shop.check(&c.access.catalog, &c.checkout); err != nil {
+		return err
+	}
+	if err := c.agents.check(&c.access.catalog); err != nil {
 		return err
 	}
 	c.hasDataDir, c.checkout.LedgerURLFile = given(dataDirFlag), c.urlFiles.ledger
@@ -227,6 +233,7 @@ func ServeFlagGroups() []FlagGroup {
 			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "payment-url",
 			"webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},
+		{"Shopping agents", []string{"ucp-url", "ucp-cart-url", "ucp-currency", "ucp-catalog", "ucp-platform"}},
 		{"Limits", []string{
 			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes", "daily-payments",
 			"max-connections", "max-in-flight", "max-queue-delay", "max-streams",

@@ -208,7 +208,7 @@ func (c *config) guard() api.Guard {
 	p := &c.public
 	g := api.Guard{
 		Origins: p.corsOrigins, InFlight: p.maxInFlight, Streams: p.maxStreams,
-		Proxies: p.proxies.prefixes, ClientIPHeader: p.proxies.header, TrustedHops: p.proxies.hops,
+		Proxies: p.proxies.prefixes, ClientIPHeader: p.proxies.header, TrustedHops: p.proxies.hops, Platforms: c.agents.prefixes,
 	}
 	if !c.dev && p.rateLimit > 0 {
 		g.Rate, g.Burst, g.ClientStreams = p.rateLimit, p.rateBurst, p.clientStreams

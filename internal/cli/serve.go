@@ -57,6 +57,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 			return fmt.Errorf("cannot start the sample shop: %w", err)
 		}
 		defer stop()
+		c.agents.useSampleShop()
 	}
 	n, err := node.Start(cmd.Context(), c.node(), log)
 	switch {

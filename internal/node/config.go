@@ -49,6 +49,7 @@ type Config struct {
 	LegacyPricing bool // the price rules of 0.1.0 apply
 
 	Shop      Shop
+	Agents    Agents
 	Customers Customers
 	Checkout  Checkout
 	Public    Public

@@ -83,6 +83,11 @@ func (n *Node) sharedSettings(doc *status.Document) []sharedSetting {
 		{"webhook-url", everywhere | concealed, c.Checkout.WebhookURL},
 		{"webhook-secret", everywhere | concealed, n.webhookSecretsSetting()},
 		{"abandoned-after", everywhere, c.Checkout.AbandonedAfter},
+
+		{"ucp-url", perRegion, c.Agents.URL},
+		{"ucp-cart-url", perRegion, c.Agents.CartURL},
+		{"ucp-currency", perRegion, strings.Join(c.Agents.Currencies, ",")},
+		{"ucp-catalog", perRegion, c.Agents.Catalog},
 	}
 }
 

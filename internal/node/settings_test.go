@@ -101,7 +101,7 @@ func TestSettingsCompareContentsAndConcealSecrets(t *testing.T) {
 const perNodeFlags = `listen data-dir bind platform-env admin-listen tls-cert tls-key dev-host shop-page back-office-page
 	trusted-proxy trusted-hops client-ip-header proxy-protocol idle-timeout allow-http memory database-fsync-elsewhere audit-rate
 	join gossip-listen link-listen advertise-host zone drain-time flush-time join-wan advertise-wan-host quote-timeout
-	rate-limit rate-burst client-streams daily-carts daily-bytes daily-payments
+	rate-limit rate-burst client-streams daily-carts daily-bytes daily-payments ucp-platform
 	max-connections max-in-flight max-queue-delay max-streams log-requests otlp-endpoint`
 
 func TestSettingsCoverEveryFlag(t *testing.T) {

@@ -1,10 +1,14 @@
 package sampleshop
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"cartd/api/shop"
+	"cartd/cart/rules"
 )
 
 // Prefix starts every SKU of the sample shop.
@@ -19,8 +23,8 @@ const InitialLimit = 1
 // TTL is how long nodes may cache a price. It is short, so that a visitor soon sees the end of the sale.
 const TTL = time.Second
 
-// currency is the only currency in which the shop sells.
-const currency = "EUR"
+// Currency is the only currency in which the shop sells.
+const Currency = "EUR"
 
 // Sells reports whether the sample shop is responsible for a SKU.
 func Sells(sku string) bool { return strings.HasPrefix(sku, Prefix) }
@@ -62,6 +66,19 @@ var products = map[string]product{
 	"PRINT":      {title: "Signed print", price: 4900},
 }
 
+// Catalog returns the products at their prices during the sale, so that shopping agents can search them.
+func Catalog() *rules.Catalogue {
+	c := new(rules.Catalogue)
+	for _, name := range slices.Sorted(maps.Keys(products)) {
+		p := products[name]
+		price := rules.Money{Amount: cmp.Or(p.salePrice, p.price), Currency: Currency}
+		if err := c.Put(Prefix+name, rules.Details{UnitPrice: &price, Title: &p.title}); err != nil {
+			panic(err) // unreachable: the products are valid
+		}
+	}
+	return c
+}
+
 // lookup lists each requested product once. It omits the options, so that a product's stock covers all its variants.
 // limit is the sales limit of [LimitedSKU].
 func lookup(r shop.CatalogRequest, sale bool, limit int64) shop.CatalogResponse {
@@ -70,7 +87,7 @@ func lookup(r shop.CatalogRequest, sale bool, limit int64) shop.CatalogResponse 
 	for _, item := range r.Items {
 		name, ours := strings.CutPrefix(item.SKU, Prefix)
 		p, known := products[name]
-		forSale := ours && known && r.Currency == currency
+		forSale := ours && known && r.Currency == Currency
 		if !forSale || listed[name] {
 			continue
 		}

@@ -3,7 +3,7 @@
 import { defineElements } from './vendor/cartd.js';
 import { useState } from './vendor/hooks.js';
 import { html } from './vendor/html.js';
-import { sampleShop } from './lib/api.js';
+import { agentsURL, sampleShop } from './lib/api.js';
 import { currency, picture, products } from './lib/catalog.js';
 import { money } from './lib/format.js';
 import { show } from './lib/shell.js';
@@ -40,6 +40,7 @@ function Elements() {
         <button>Switch</button>
       </form>
       <${Snippet} />
+      ${sampleShop && html`<${Agents} />`}
       <cartd-cart ...${hasTestBank ? { pay: '' } : { 'checkout-url': '/elements/pay' }} fields="auto" billing-address="" saved-for-later="">
         <input slot="fields" type="hidden" name=${hasTestBank ? 'return_url' : 'language'} value=${hasTestBank ? returnURL : language} />
       </cartd-cart>
@@ -80,6 +81,10 @@ function Snippet() {
     <p>Allow your page's origin with <code>--cors-origin</code>, and give the node your payment endpoint with <code>--payment-url</code>.</p>`;
 }
 
+const Agents = () => html`
+  <h2>Shop with an agent</h2>
+  <p>Give an MCP client the address <code>${agentsURL}</code>, and ask it to fill a cart. Its link opens that cart on this page.</p>`;
+
 /** Stands in for the shop's back end if there is no test bank. Only with --dev may a page complete a checkout. */
 function Payment(/** @type {{ id: string }} */ { id }) {
   const [result, setResult] = useState('');
@@ -98,5 +103,5 @@ function Payment(/** @type {{ id: string }} */ { id }) {
     </section>`;
 }
 
-void defineElements({ url: location.origin, currency, language });
+void defineElements({ url: location.origin, currency, language, handoff: true });
 show([{ path: '/elements', title: 'A cart for any website', view: Elements }]);

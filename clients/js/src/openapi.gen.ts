@@ -394,6 +394,35 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/carts/{cart_id}/handoff": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Take over a shopping agent's cart
+         * @description A shopping agent gives its shopper a link with the code `CART_ID.KEY`. With that key, this returns the cart's lines that
+         *     have no options. The first request with `claim` also gets a `Cart-Token`, and the agent can still change the lines.
+         *
+         *     Returns 404 for a wrong key, for a cart that is canceled, expired or merged, and without `--ucp-url`.
+         */
+        post: operations["HandOffCart"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/carts/{cart_id}/explanation": {
         parameters: {
             query?: never;
@@ -1365,6 +1394,32 @@ export interface components {
              * @description The time after which the token no longer grants access.
              */
             expires_at: string;
+        };
+        /** @description The key from a shopping agent's link. `null` is the same as omitting a field. */
+        HandoffRequest: {
+            /**
+             * @description The part of the link's code after the dot.
+             * @example q3Jx0m9YbT1uVw7ZkP2sLd8HcN4eRf6GaB5iXo0WyEU
+             */
+            key: string;
+            /** @description Whether to ask for the cart's token. The default is false. */
+            claim?: boolean | null;
+        };
+        /** @description What the recipient of a shopping agent's link learns of its cart. */
+        Handoff: {
+            /** @description The cart's ISO 4217 currency. */
+            currency: string;
+            /** @description The lines that have no options. */
+            line_items: components["schemas"]["HandoffLine"][];
+            /** @description The secret to send as `Cart-Token`, or `null` unless this was the first claim. */
+            token: string | null;
+        };
+        /** @description A line of a shopping agent's cart. */
+        HandoffLine: {
+            /** @description The product's SKU. */
+            sku: string;
+            /** @description The number of units. */
+            quantity: number;
         };
         /** @description The parameters of a quote. `null` is the same as omitting a field. */
         QuoteCreate: {
@@ -4799,6 +4854,81 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    HandOffCart: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description The durability that the write must reach before the server responds.
+                 *
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
+                 * @example default
+                 */
+                "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "key": "q3Jx0m9YbT1uVw7ZkP2sLd8HcN4eRf6GaB5iXo0WyEU",
+                 *       "claim": true
+                 *     }
+                 */
+                "application/json": components["schemas"]["HandoffRequest"];
+            };
+        };
+        responses: {
+            /** @description The cart's lines, and the token if this was the first claim. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Handoff"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];

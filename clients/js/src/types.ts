@@ -6,6 +6,7 @@ type Schemas = components['schemas'];
 export type Cart = Schemas['Cart'];
 export type CartPatch = Schemas['CartPatch'];
 export type Checkout = Schemas['Checkout'];
+export type Handoff = Schemas['Handoff'];
 export type MergeReport = Schemas['MergeReport'];
 export type LineItem = Schemas['LineItem'];
 export type LineItemAdd = Schemas['LineItemAdd'];

@@ -5,7 +5,7 @@ import { after, describe, test } from 'node:test';
 import { problem, quantities } from './harness.js';
 import { problemOf, sdk, startShop } from './server-harness.js';
 
-const shop = await startShop();
+const shop = await startShop('--ucp-url=https://cart.shop.test', '--ucp-cart-url=https://shop.test/cart#cartd={code}', '--ucp-currency=EUR');
 after(() => shop.stop());
 
 const [mug, tea] = [{ sku: 'MUG' }, { sku: 'TEA' }];
@@ -186,6 +186,37 @@ describe('customers', () => {
     const third = Object.assign(shop.browser(), { customer: randomUUID() });
     const { cart } = await third.carts.restore(code);
     assert.deepEqual([cart.customer_id, quantities(cart)], [third.customer, { MUG: 1, TEA: 1 }]);
+  });
+});
+
+describe("an agent's link", () => {
+  /** Returns the code of a new cart with two mugs and a tea. */
+  async function agentCode() {
+    const line_items = [{ item: { id: 'MUG' }, quantity: 2 }, { item: { id: 'TEA' }, quantity: 1 }];
+    const headers = { 'Content-Type': 'application/json', 'UCP-Agent': 'profile="https://agent.test/profile"' };
+    const response = await fetch(`${shop.url}/ucp/2026-08-25/carts`, { method: 'POST', headers, body: JSON.stringify({ line_items }) });
+    return (await response.json()).continue_url.split('#cartd=')[1];
+  }
+
+  test('gives the cart to the first guest without lines, and copies it for the next', async () => {
+    const code = await agentCode();
+    const [id] = code.split('.');
+    const [first, second] = [shop.browser(), shop.browser()];
+    for (const wrong of ['', 'a.b', `${id}.${'A'.repeat(43)}`]) assert.equal(await first.carts.handOff(wrong), undefined);
+    for (let i = 0; i < 2; i++) assert.equal((await first.carts.handOff(code)).cart.id, id);
+    await first.carts.update({ email: 'ada@shop.test' });
+    const { cart } = await second.carts.handOff(code);
+    assert.notEqual(cart.id, id);
+    assert.deepEqual([quantities(cart), cart.email], [{ MUG: 2, TEA: 1 }, null]);
+  });
+
+  test('raises the lines of a guest who has some and of a customer, and leaves the claim', async () => {
+    const code = await agentCode();
+    for (const browser of [shop.browser(), Object.assign(shop.browser(), { customer: randomUUID() })]) {
+      await browser.carts.add({ sku: 'TEA', quantity: 3 });
+      for (let i = 0; i < 2; i++) assert.deepEqual(quantities((await browser.carts.handOff(code)).cart), { MUG: 2, TEA: 3 });
+    }
+    assert.equal((await shop.browser().carts.handOff(code)).cart.id, code.split('.')[0]);
   });
 });
 

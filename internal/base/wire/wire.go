@@ -21,3 +21,6 @@ const Tunnels = 6
 
 // Payments is the first version whose nodes take payments through the shop's payment endpoint.
 const Payments = 7
+
+// Agents is the first version whose nodes serve shopping agents, and accept the tokens that shoppers claim from them.
+const Agents = 7

@@ -92,3 +92,6 @@ export async function problemOf(/** @type {Response | null} */ response) {
   const error = new Problem(type.split('/').at(-1), detail || title || `The node returned status ${response.status}.`, response.status, after === null ? undefined : Number(after) * 1000);
   return Object.assign(error, { problem });
 }
+
+/** The address of MCP, at which a node with the sample shop serves shopping agents. */
+export const agentsURL = `${location.origin}/ucp/2026-08-25/mcp`;

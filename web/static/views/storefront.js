@@ -14,7 +14,7 @@ import { Requests } from '../cart/request.js';
 import { showOwn, storefrontCart } from '../cart/shopper.js';
 import { Till } from '../cart/till.js';
 import { Total } from '../cart/total.js';
-import { sampleShop, trusted } from '../lib/api.js';
+import { agentsURL, sampleShop, trusted } from '../lib/api.js';
 import { currency, picture, products, shop } from '../lib/catalog.js';
 import { traced } from '../lib/exchange.js';
 import { money } from '../lib/format.js';
@@ -44,6 +44,7 @@ export function Storefront() {
         <h1 id="shop">${shop}</h1>
         <p class="lead">A small shop on this node of cartd. Open it in a second tab: both show one cart.
           ${trusted && html` <a href="/elements">Get a cart for your own site</a>.`}</p>
+        ${sampleShop && html`<p class="lead">To shop with an agent, give an MCP client the address <code>${agentsURL}</code>.</p>`}
         ${trusted && !sampleShop && html`<${OwnProduct} replica=${replica} />`}
         <ul class="products">
           ${products.map((product) => html`<${Offer} key=${product.sku} product=${product} replica=${replica} />`)}

@@ -16,6 +16,7 @@ import { post, type Entry } from './controls.js';
 import { despiteOverload } from './busy.js';
 import { loadData } from './data.js';
 import type { AddressFormats } from './fields.js';
+import { readHandoff } from './handoff.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
 import { Payment, type PaymentProblem } from './payment.js';
@@ -25,6 +26,8 @@ import type { PostalPatterns } from './validation.js';
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
   /** The `ID.TOKEN` from a reminder link. It opens that cart, unless the browser's own cart has lines. */
   reminder?: string;
+  /** Whether to take over the cart of a shopping agent's link, if the page's address ends in `#cartd=CODE`. */
+  handoff?: boolean;
 }
 
 /** How long the elements wait for their translation before they appear in English, in ms. */
@@ -322,7 +325,9 @@ export class Model extends EventTarget {
     this.login = login;
     login.check();
     const [, id, token] = reminder?.match(/^([\w-]+)\.([\w-]+)$/) ?? [];
-    const linked = token ? { key: { id, token }, name: defaultName(url, undefined, currency) } : {};
+    const name = defaultName(url, undefined, currency);
+    const handoff = this.options.handoff ? await readHandoff(url, currency, store, name, () => login.jwt()) : undefined;
+    const linked = handoff?.adopt || (token ? { key: { id, token }, name } : {});
     const client = await openCart({ url, currency, store, credentials: login.credentials, fetch: this.#fetch, lazy: true, ...linked });
     this.client = client;
     // After a logout in another tab, only this call distinguishes the same customer's login from a renewed token.
@@ -344,6 +349,7 @@ export class Model extends EventTarget {
       void client.refresh();
     });
     this.#changed(client);
+    if (handoff) void this.run(handoff.finish).then(() => this.drawer?.show());
     return client;
   }
 

@@ -38,7 +38,7 @@ function watchLogin(): void {
 async function start({ src, dataset }: HTMLScriptElement): Promise<ShopClient> {
   const { url = new URL('.', src).href.slice(0, -1), currency = '', language, reminder } = dataset;
   watchLogin();
-  return defineElements({ url, currency, language, reminder, jwt, texts: pageTexts() });
+  return defineElements({ url, currency, language, reminder, handoff: 'handoff' in dataset, jwt, texts: pageTexts() });
 }
 
 // Modules have no `document.currentScript`.

@@ -9,6 +9,7 @@ import { checkout, type CheckoutOptions } from './checkout.js';
 import { headersOf, isForeignContext, type CommandOptions } from './context.js';
 import { CartdError, cartdError, shopperProblem } from './error.js';
 import { readForm } from './incoming.js';
+import { handOff } from './handoff.js';
 import { restore } from './reminders.js';
 import { snapshotOf, type Session } from './session.js';
 import { segment, strict } from './transport.js';
@@ -79,6 +80,8 @@ export interface Shopper {
   logOut(): Promise<void>;
   /** Switches to the cart of a reminder link. It returns undefined if the code is invalid or that cart is empty. */
   restore(code: string): Promise<Snapshot | undefined>;
+  /** Takes over the cart of a shopping agent's link, or copies its lines. It returns undefined if the code is invalid. */
+  handOff(code: string): Promise<Snapshot | undefined>;
 }
 
 /** Starts a call for the present request. `kind` selects the timeout. */
@@ -189,6 +192,7 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     },
     logOut: async () => (await open('write')).cookies.clear(),
     restore: async (code) => restore(await open('write'), code),
+    handOff: async (code) => handOff(await open('write'), code),
   };
   return shopper;
 }
