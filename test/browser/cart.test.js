@@ -281,8 +281,9 @@ inBrowser('an add that was shown survives leaving the page on a busy machine', d
     // A transaction keeps the client's write waiting for a while.
     const { target } = await new Promise((resolve) => (indexedDB.open('keyval-store').onsuccess = resolve));
     const store = target.result.transaction('keyval', 'readwrite').objectStore('keyval');
-    const hold = (requests) => requests && (store.get('').onsuccess = () => hold(requests - 1));
-    hold(500);
+    const end = performance.now() + 600;
+    const hold = () => performance.now() < end && (store.get('').onsuccess = hold);
+    hold();
     add.querySelector('button').click();
   });
   await page.waitForURL('/cart.html');

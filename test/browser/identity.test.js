@@ -41,12 +41,14 @@ const viewOf = (page) => page.evaluate(async (node) => {
   return { units, email: find('cartd-cart', '[name=email]')?.value ?? '', customer: current.customer_id ?? '', pending: pending.length };
 }, node);
 
-/** Returns the lines and the total on screen, and the saved lines. */
-const screenOf = (page) => page.locator('cartd-cart').evaluate(({ shadowRoot: root }) => {
+/** Returns the lines and the total on screen, and the saved lines. With `press`, it presses the button at once if there is a total. */
+const screenOf = (page, press = false) => page.locator('cartd-cart').evaluate(({ shadowRoot: root }, press) => {
   const describe = (line) => [line.querySelector('input').value, ...['title', 'price'].map((part) => line.querySelector(`[part=${part}]`).textContent)].join(' ').trim();
   const lines = (saved) => [...root.querySelectorAll('[part=line]')].filter((line) => !!line.closest('[part=saved]') === saved).map(describe).sort();
-  return { lines: lines(false), saved: lines(true), total: root.querySelector('[aria-busy=false] [part=total] .price')?.textContent };
-});
+  const screen = { lines: lines(false), saved: lines(true), total: root.querySelector('[aria-busy=false] [part=total] .price')?.textContent };
+  if (press && screen.total) root.querySelector('[part=button]').click();
+  return screen;
+}, press);
 
 const euros = (amount) => `€${(amount / 100).toFixed(2)}`;
 
@@ -101,11 +103,10 @@ async function openCheckout(tab, jwt) {
   for (let presses = 0; !paying; presses++) {
     assert.ok(presses < 4, 'the button opens no checkout');
     screen = await eventually(async () => {
-      const shown = await screenOf(tab);
+      const shown = await screenOf(tab, true);
       assert.ok(shown.total);
       return shown;
     });
-    await cart.locator('[part=button]').dispatchEvent('click');
     paying = await eventually(async () => {
       const busy = await cart.evaluate(({ model }) => model.paying);
       assert.ok(posted || !busy);
@@ -238,7 +239,11 @@ for (const [when, look] of Object.entries({
     const { id, read } = await newCustomer(page);
     await page.clock.install();
     await open(page, when.includes('stays') ? withInline : withDrawer, { head: script + loginTag(jwtFor(id)) });
-    await page.locator('cartd-count').evaluate(async ({ model }) => (await model.opened).logIn());
+    await page.locator('cartd-count').evaluate(async ({ model }) => {
+      const client = await model.opened;
+      await client.logIn();
+      await client.refresh(); // No earlier read is in flight after this.
+    });
     await page.request.post(`${node}/v1/carts/${(await read()).id}/line-items`, { headers: { Authorization: `Bearer ${jwtFor(id)}` }, data: { sku: 'MUG' } });
     await look(page);
     await expectCount(page, 1);

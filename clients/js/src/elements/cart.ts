@@ -144,8 +144,8 @@ export class CartElement extends CartdElement {
           ${linesView(model)}
           ${codesView(model)}
           <div aria-live="polite">${showsCodeNotice ? html`<p part="message info" class="message">${model.language.label('code_added')}</p>` : nothing}</div>
-          ${this.#expanded ? nothing : savedView(model)}
           ${showsFields ? obstaclesView(model) : nothing}
+          ${this.#expanded ? nothing : savedView(model)}
           ${showsForm ? this.#formView(this.#details) : nothing}
         </div>
         <div part="footer" class="footer">

@@ -72,7 +72,7 @@ export function amountsView(
 ): TemplateResult {
   const row = ({ type, label: name, amount, included }: Adjustment) => html`
     <div class=${included ? 'muted' : ''}>
-      <dt>${included ? label('included', { name: shopText(name) }) : shopText(name)}</dt>
+      <dt><bdi>${included ? label('included', { name: shopText(name) }) : shopText(name)}</bdi></dt>
       ${type === 'shipping' && !amount.amount ? html`<dd>${label('free')}</dd>` : html`<dd translate="no">${money(amount)}</dd>`}
     </div>`;
   return html`
