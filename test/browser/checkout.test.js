@@ -180,6 +180,13 @@ for (const [name, body] of Object.entries({ drawer: withDrawer, 'inline cart': w
   });
 }
 
+inBrowser('an optional email of only spaces is no obstacle', desktop, async (page) => {
+  await open(page, withInline.replace('inline', 'inline fields="auto email?"'));
+  await button(page, 'Add to cart').click();
+  await control(page, 'email').fill('  ');
+  assert.ok(await control(page, 'email').evaluate((input) => input.checkValidity()));
+});
+
 inBrowser('a typed code is applied before the order, and the shopper sees the new total', desktop, async (page) => {
   await open(page, withInline);
   await button(page, 'Add to cart').click();

@@ -128,12 +128,15 @@ inBrowser('an order is found by its number in any case and by the email as typed
   const checkout = await startPayment(await fillCart({ email: 'ada@strasse.example' }), 'pi_11');
   await complete(checkout, 'BC-1003');
 
-  await signIn(page, keys.support);
-  for (const query of ['bc-1003', 'ada@straße.example']) {
-    await search(page, query);
-    await region(page, 'Checkouts').getByRole('link', { name: 'BC-1003' }).click();
-    await page.getByRole('heading', { name: 'Order BC-1003', level: 1 }).waitFor();
-  }
+  await signIn(page, keys.admin);
+  await search(page, 'ada@straße.example');
+  await expectText(region(page, 'Uncertain matches'), /another person’s.*ada@strasse\.example.*Checkout BC-1003/);
+  assert.equal(await region(page, 'Personal data').count(), 0);
+  await checkAccessibility(page, 'office-similar-email');
+
+  await search(page, 'bc-1003');
+  await region(page, 'Checkouts').getByRole('link', { name: 'BC-1003' }).click();
+  await page.getByRole('heading', { name: 'Order BC-1003', level: 1 }).waitFor();
   assert.equal(await page.title(), 'Order BC-1003 · cartd');
   await page.getByText(`Checkout ${checkout}`).waitFor();
   await checkAccessibility(page, 'office-order');

@@ -86,7 +86,7 @@ test('a postal code is doubted only if no way of writing it can be right', () =>
 
 test('an email needs the form that browsers require, with a domain in any script', () => {
   const pattern = new RegExp(emailPattern.source, 'v'); // as in the attribute
-  const right = ['a@b', " o'neil+tea@shop-1.example ", 'ada@straße.example', 'ada@उदाहरण.भारत'];
+  const right = ['a@b', " o'neil+tea@shop-1.example ", 'ada@straße.example', 'ada@col·legi.example', 'ada@ශ්\u200dරී.example', 'ada@उदाहरण.भारत'];
   assert.deepEqual(right.filter((email) => !pattern.test(email)), []);
   const wrong = ['ada', 'ada@', '@shop.example', 'a da@shop.example', 'ada@shop,example', 'ada@shop..example', 'a@b@c', 'zoë@shop.example'];
   assert.deepEqual(wrong.filter((email) => pattern.test(email)), []);

@@ -3,7 +3,7 @@
 import { html } from '../vendor/html.js';
 import { hasStatus, list, request, session } from './api.js';
 import { useLoad } from './loading.js';
-import { Heading, Section, text } from './parts.js';
+import { Heading, link, Section, text } from './parts.js';
 import { peopleIn, PersonCard } from './person.js';
 import { isID, refresh, search } from './route.js';
 import { cartRow, checkoutRow, Table } from './tables.js';
@@ -47,12 +47,9 @@ async function combine(lookups) {
   return { items, failures };
 }
 
-/** Returns the email addresses to look up. Chromium's email fields submit a domain such as straße.example as strasse.example. */
-function emailsFor(/** @type {string} */ query) {
-  if (!query.includes('@')) return [];
-  const converted = query.replace(/[^@]*$/, (domain) => domain.replaceAll('ß', 'ss').replaceAll('ς', 'σ').replace(/[\u200c\u200d]/g, ''));
-  return new Set([query, converted]);
-}
+/** Returns an email as Chromium's email fields submit it: straße.example becomes strasse.example, which is another domain. */
+const transitionalForm = (/** @type {string} */ query) =>
+  query.replace(/@[^@]*$/, (domain) => domain.replaceAll('ß', 'ss').replaceAll('ς', 'σ').replace(/[\u200c\u200d]/g, ''));
 
 /** Tries every meaning that the query can have, because references and the ids of customers and orders can be any text. */
 async function find(/** @type {string} */ query, /** @type {AbortSignal} */ signal) {
@@ -68,29 +65,49 @@ async function find(/** @type {string} */ query, /** @type {AbortSignal} */ sign
   const checkoutLookups = [checkoutsWith({ customer_id: query }), checkoutsWith({ payment_reference: query })];
   // The API's filter is exact, but shoppers quote their order's number in any case.
   for (const order_id of new Set([query, query.toUpperCase(), query.toLowerCase()])) checkoutLookups.push(checkoutsWith({ order_id }));
-  for (const email of emailsFor(query)) {
-    cartLookups.push(cartsWith({ email }));
-    checkoutLookups.push(checkoutsWith({ email }));
+  if (query.includes('@')) {
+    cartLookups.push(cartsWith({ email: query }));
+    checkoutLookups.push(checkoutsWith({ email: query }));
   }
   if (isID(query)) {
     cartLookups.push(request('GET', `/v1/carts/${query}/explanation`, { signal }).then(({ cart }) => [cart]));
     checkoutLookups.push(request('GET', `/v1/checkouts/${query}`, { signal }).then((checkout) => [checkout]));
     checkoutLookups.push(checkoutsWith({ cart_id: query }));
   }
-  const [carts, checkouts] = await Promise.all([combine(cartLookups), combine(checkoutLookups)]);
-  const failures = new Set([...carts.failures, ...checkouts.failures, ...notices]);
-  return { carts: carts.items, checkouts: checkouts.items, failures: [...failures] };
+  const email = transitionalForm(query);
+  /** @type {Promise<(Cart | Checkout)[]>[]} */
+  const similarLookups = email === query ? [] : [cartsWith({ email }), checkoutsWith({ email })];
+  const [carts, checkouts, similar] = await Promise.all([combine(cartLookups), combine(checkoutLookups), combine(similarLookups)]);
+  const failures = new Set([...carts.failures, ...checkouts.failures, ...similar.failures, ...notices]);
+  const certain = new Set([...carts.items, ...checkouts.items].map(({ id }) => id));
+  const uncertain = similar.items.filter(({ id }) => !certain.has(id));
+  return { carts: carts.items, checkouts: checkouts.items, uncertain, failures: [...failures] };
 }
 
 export function SearchResults(/** @type {{ query: string }} */ { query }) {
   const { value, placeholder } = useLoad((signal) => find(query, signal));
   return html`
     <${Heading} title="Search results" about=${text(query)} />
-    ${value ? html`<${Matches} ...${value} />` : placeholder}`;
+    ${value ? html`<${Matches} query=${query} ...${value} />` : placeholder}`;
 }
 
-function Matches(/** @type {{ carts: Cart[], checkouts: Checkout[], failures: string[] }} */ { carts, checkouts, failures }) {
-  if (carts.length + checkouts.length + failures.length === 0) {
+/** Lists the records of an email's transitional form. They get no card for an export or erasure. */
+function UncertainMatches(/** @type {{ query: string, records: (Cart | Checkout)[] }} */ { query, records }) {
+  const item = (/** @type {Cart | Checkout} */ record) => ('cart_id' in record
+    ? html`<li>Checkout ${link('checkout', record.id, record.order_id)}</li>`
+    : html`<li>Cart ${link('cart', record.id)}</li>`);
+  return html`
+    <${Section} title="Uncertain matches">
+      <p class="callout">
+        <span><strong>These may be another person’s.</strong> They have the email ${text(transitionalForm(query))}, which some browsers save instead.</span>
+      </p>
+      <ul>${records.map(item)}</ul>
+    <//>`;
+}
+
+/** @param {{ query: string, carts: Cart[], checkouts: Checkout[], uncertain: (Cart | Checkout)[], failures: string[] }} props */
+function Matches({ query, carts, checkouts, uncertain, failures }) {
+  if (carts.length + checkouts.length + uncertain.length + failures.length === 0) {
     return html`<p class="nothing">Nothing found. A search needs the whole email, reference or id.</p>`;
   }
   const people = peopleIn([...carts, ...checkouts]);
@@ -102,6 +119,7 @@ function Matches(/** @type {{ carts: Cart[], checkouts: Checkout[], failures: st
       </div>`}
     ${checkouts.length > 0 && html`<${Section} title="Checkouts"><${Table} rows=${checkouts.map(checkoutRow)} /><//>`}
     ${carts.length > 0 && html`<${Section} title="Carts"><${Table} rows=${carts.map(cartRow)} /><//>`}
+    ${uncertain.length > 0 && html`<${UncertainMatches} query=${query} records=${uncertain} />`}
     ${people.length > 0 && html`
       <${Section} title="Personal data">
         ${session.value?.isAdmin

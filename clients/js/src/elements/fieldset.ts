@@ -219,7 +219,8 @@ export class Fieldset {
     const faultId = fault && `${controlName}-fault`;
     const invalid = fault?.[1] === 'error' || nothing;
     const forEmail = (value: string) => (name === 'email' ? value : nothing);
-    const pattern = name === 'email' ? emailPattern.source : required ? '.*\\S.*' : nothing;
+    const emailOrBlank = emailPattern.source + (required ? '' : '|\\s*');
+    const pattern = name === 'email' ? emailOrBlank : required ? '.*\\S.*' : nothing;
     const control = options ? html`
       <select part="input" name=${controlName} autocomplete=${tokens} ?required=${required} aria-invalid=${invalid} aria-describedby=${faultId ?? nothing}>
         ${options.map(([value, text]) => html`<option value=${value} .selected=${live(value === chosen)}>${text}</option>`)}

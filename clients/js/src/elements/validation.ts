@@ -3,7 +3,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { asciiDigits } from '../digits.js';
 
 /** The rule of `type="email"`, with a domain in any script. Chromium's field of that type turns `straße` into `strasse`. */
-export const emailPattern = /^\s*[\w.!#-'*+\/=?^`\{-~\-]+@[\p{L}\p{M}\p{N}\u200c\-]+(\.[\p{L}\p{M}\p{N}\u200c\-]+)*\s*$/u;
+export const emailPattern = /^\s*[\w.!#-'*+\/=?^`\{-~\-]+@[\p{L}\p{M}\p{N}\u200c\u200d\xb7\-]+(\.[\p{L}\p{M}\p{N}\u200c\u200d\xb7\-]+)*\s*$/u;
 
 /** A country's entry in postal-codes.json, which web/addresses.js writes, matches codes in capitals and without separators. */
 export type PostalPatterns = Record<string, string | undefined>;
