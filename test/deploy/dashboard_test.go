@@ -97,7 +97,7 @@ func TestDashboardMetrics(t *testing.T) {
 	}
 	const shop = "http://127.0.0.1:1" // never called
 	m := harness.StartMember(t, key, nil, in("eu", "--customer-key-file", harness.NewKey(t), "--ledger-url", pgtest.New(t),
-		"--catalog-url", shop, "--quote-url", shop, "--webhook-secret-file", filetest.New(t, "whsec_"+key))...)
+		"--max-queue-delay", "50ms", "--catalog-url", shop, "--quote-url", shop, "--webhook-secret-file", filetest.New(t, "whsec_"+key))...)
 	others := []*harness.Member{harness.StartMember(t, key, []*harness.Member{m}, in("eu")...), harness.StartMember(t, key, nil, in("us", "--join-wan", m.Debug().WANAddress)...)}
 	defer harness.StopAll(append(others, m))
 	harness.Await(t, "a peer and a region are known", func() bool { d := m.Debug(); return len(d.Links) > 0 && len(d.Regions) > 0 })

@@ -26,7 +26,7 @@ func cancelWaits(t *testing.T, url string) (stop func()) {
 }
 
 func TestReadsWaitForSynchronousStandby(t *testing.T) {
-	primary := startServer(t)
+	primary := startServer(t, "wal_keep_size=64MB") // the restarts would remove segments that the stopped standby needs
 	standby := primary.Standby(t)
 	n := open(t, primary.URL, Options{})
 	paid, cancelled, erased, opened := ledgertest.Fresh("ann"), ledgertest.Fresh("bob"), ledgertest.Fresh("eve"), ledgertest.Fresh("")
