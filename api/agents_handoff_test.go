@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
+	"path"
 	"testing"
 
 	"cartd/cart"
@@ -34,6 +37,8 @@ func TestAgentKeyOpensOnlyLines(t *testing.T) {
 	order := p.openCheckout()
 	const gift = `{"sku":"gift","options":{"for":"private"},"title":"private","image_url":"https://shop.example/private","unit_price":`
 	m.do("POST", p.path+lineItemsPath, gift+eur(1)+`}`, m.storefront...).want(http.StatusOK)
+	const engravedTea = `{"sku":"tea","options":{"for":"private"},"title":"private"}` // at the catalog's price
+	m.do("POST", p.path+lineItemsPath, engravedTea, m.storefront...).want(http.StatusOK)
 	m.quoteWith(func(*rules.View) (quote.Response, error) {
 		return quote.Response{
 			Adjustments: []quote.Adjustment{{Type: quote.Shipping, Label: "To private", Amount: 490}},
@@ -127,10 +132,17 @@ func TestLinkSenderWhoLogsInLearnsNothing(t *testing.T) {
 	own := west.merge(sender.created, as("sender")...).want(http.StatusOK).cart()
 	recipient.enterDetails()
 	order := recipient.openCheckout()
-	west.do("GET", order, "", as("sender")...).want(http.StatusNotFound)
+	tryOrder := func() {
+		t.Helper()
+		customerCart := must(west.service.Inspect(t.Context(), must(rules.ParseID(own.ID)), cart.Access{Trusted: true}, nil))
+		must(west.options.Checkouts.AttributeGuests(t.Context(), customerCart, []rules.ID{id}))
+		west.do("GET", order, "", as("sender")...).want(http.StatusNotFound)
+		west.export("sender").wantOmits("private").wantContains(`"uncertain_checkout_ids":["` + path.Base(order) + `"]`)
+	}
+	tryOrder()
 
 	replicate(id, east, west)
-	west.do("GET", order, "", as("sender")...).want(http.StatusNotFound)
+	tryOrder()
 	west.merge(sender.created, as("sender")...).wantOmits("private")
 	inspect := func(id rules.ID) *rules.State {
 		return must(west.service.Inspect(t.Context(), id, cart.Access{Trusted: true}, nil))
@@ -161,6 +173,20 @@ func TestWriteCannotOvertakeTheClaim(t *testing.T) {
 	if _, err := must(east.service.Read(t.Context(), id, backEnd, nil)).Apply(write.Delta); err != nil {
 		t.Errorf("a replica with the claim rejects the write: %v", err)
 	}
+}
+
+// A second owner might not have the first one's claim yet, and two claims lock the shopper out.
+func TestClaimIsNotRepeatedAtAnotherOwner(t *testing.T) {
+	east, west := openTeaRegions(t)
+	a := east.agent().create("mug=2")
+	replicate(a.ref().Cart, east, west)
+	through := func(owner http.RoundTripper) *shop {
+		return west.with(func(o *Options) { o.Forwarder = owners{owner} })
+	}
+	through(dropResponse(&handlerOwner{Handler: east.handler})).handOff(a.ref(), true).want(http.StatusServiceUnavailable)
+
+	refusing := roundTrip(func(*http.Request) (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: io.EOF} })
+	through(refusing).handOff(west.agent().create("mug=2").ref(), true).want(http.StatusOK).wantContains(`"token":"`)
 }
 
 func TestAgentAccessEnds(t *testing.T) {
@@ -211,7 +237,9 @@ func TestClaimedTokenIsTheCartsOwn(t *testing.T) {
 	a := m.agent().create("mug=2")
 	m.handOff(a.ref(), false).want(http.StatusOK).wantContains(`"currency":"EUR"`, `"token":null`)
 	p := m.claim(a)
+	p.enterDetails()
 	order := p.openCheckout()
 	m.merge(p.created, as("ada")...).want(http.StatusOK)
 	m.do("GET", order, "", "Cart-Token", p.token).want(http.StatusOK) // a payment can finish after a login
+	m.export("ada").wantContains(path.Base(order)).wantOmits(`"uncertain_checkout_ids":["`)
 }

@@ -47,6 +47,20 @@ func TestAgentUpdateMerges(t *testing.T) {
 	}
 }
 
+func TestAgentUpdateBringsNoSoldUnitsBack(t *testing.T) {
+	m := openTeaShop(t)
+	for request, want := range map[string]string{"mug=1 tea=1": "", "mug=3 tea=1": "mug=1", "tea=4": "tea=3"} {
+		a := m.agent().create("mug=2 tea=1")
+		p := m.claim(a)
+		p.buy()
+		a.update(request).wantContains("changed_by_shopper")
+		if got := p.counts().String(); got != want {
+			t.Errorf("%s after the sale: got %q, want %q", request, got, want)
+		}
+		a.update(request).wantOmits("changed_by_shopper")
+	}
+}
+
 func TestAgentUpdateMergesAcrossAPartition(t *testing.T) {
 	east, west := openTeaRegions(t)
 	for _, c := range agentMerges[:len(agentMerges)-1] {
@@ -101,6 +115,7 @@ type agentModel struct {
 	p person
 
 	set, added counts // the person's sets since the agent's last response, and the sum of the adds and decrements after them
+	bought     bool   // since the agent's last response
 	request    counts // the last update
 	key        string
 }
@@ -133,7 +148,7 @@ func TestAgentAndPersonInAnyOrder(t *testing.T) {
 	}
 }
 
-func (w *agentModel) saw() { w.set, w.added = counts{}, counts{} }
+func (w *agentModel) saw() { w.set, w.added, w.bought = counts{}, counts{}, false }
 
 func (w *agentModel) shop() {
 	sku, n := modelSKUs[w.IntN(len(modelSKUs))], 1+w.IntN(3)
@@ -143,6 +158,7 @@ func (w *agentModel) shop() {
 		if len(before) > 0 {
 			w.p.buy()
 			w.saw()
+			w.bought = true
 		}
 		return
 	}
@@ -172,7 +188,11 @@ func (w *agentModel) update(key string) error {
 		return fmt.Errorf("the agent sees %v, and the person %v", w.a.last.counts(), after)
 	}
 	for _, sku := range modelSKUs {
-		want := max(0, cmp.Or(w.request[sku], w.set[sku])+w.added[sku]) // without the person, that is the request
+		unsold := w.request[sku]
+		if w.bought {
+			unsold = max(0, unsold-seen[sku])
+		}
+		want := max(0, cmp.Or(unsold, w.set[sku])+w.added[sku]) // without the person, that is the request
 		if w.request[sku] == seen[sku] {
 			want = before[sku] // the person's changes stay, and sold units stay away
 		}

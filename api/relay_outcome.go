@@ -1,7 +1,9 @@
 package api
 
 import (
+	"encoding/json"
 	"errors"
+	"net"
 	"net/http"
 
 	"cartd/cart/rules"
@@ -36,6 +38,23 @@ func (y *relay) recordFailedAttempt(err error) {
 	if writesCart && !errors.Is(err, errOwnerNotConfigured) {
 		exchangeOf(y.w).maybeApplied = true
 	}
+	// A claim has no idempotency key, and a second one at another owner would lock the shopper out.
+	if y.isClaim() && !wasNotApplied(err) {
+		y.final = true
+	}
+}
+
+// isClaim reports whether the request claims an agent's cart.
+func (y *relay) isClaim() bool {
+	var body struct{ Claim bool }
+	return y.in.Pattern == handoffRoute && json.Unmarshal(y.body, &body) == nil && body.Claim
+}
+
+// wasNotApplied reports whether an attempt that failed with err certainly had no effect.
+func wasNotApplied(err error) bool {
+	op, isNetworkError := errors.AsType[*net.OpError](err)
+	wasNotSent := isNetworkError && op.Op == "dial"
+	return wasNotSent || errors.Is(err, errOwnerNotConfigured)
 }
 
 // hidesLostAttempt reports whether an error response must be replaced with errOutcomeUnknown. Clients take every 503 but

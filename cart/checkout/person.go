@@ -139,6 +139,10 @@ func (s *Service) loadAccount(ctx context.Context, p *person, customer string, c
 	for _, row := range slices.Concat(own, ofGuests) {
 		facts := row.facts()
 		facts.OnCustomerCart = row.Customer != customer && s.isOnCustomerCart(row)
+		facts.RivalClaim, err = s.mayBeOfRivalClaim(ctx, row)
+		if err != nil {
+			return err
+		}
 		a.Checkouts = append(a.Checkouts, facts)
 		p.rows[row.ID] = row
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -74,7 +75,30 @@ func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, err
 // another claim. Disconnected regions share the ledger, so the claim that this node knows need not be the one that opened c.
 func (s *Service) authorizeClaimant(ctx context.Context, c *Checkout, a cart.Access) error {
 	isBackEnd := a.Trusted && a.Customer == ""
-	if c.handoff == "" || isBackEnd {
+	if isBackEnd {
+		return nil
+	}
+	return s.confirmClaim(ctx, c)
+}
+
+// mayBeOfRivalClaim reports whether row is a guest's checkout that fails [Service.confirmClaim].
+func (s *Service) mayBeOfRivalClaim(ctx context.Context, row Row) (bool, error) {
+	if row.Customer != "" {
+		return false, nil
+	}
+	if c, damage := row.Checkout(); damage == nil { // a damaged row must not prevent an erasure
+		err := s.confirmClaim(ctx, c)
+		if errors.Is(err, ErrNotFound) {
+			return true, nil
+		}
+		return false, err
+	}
+	return false, nil
+}
+
+// confirmClaim returns [ErrNotFound] if c was opened under a claim, and that is not the only claim of its cart.
+func (s *Service) confirmClaim(ctx context.Context, c *Checkout) error {
+	if c.handoff == "" {
 		return nil
 	}
 	state, err := s.carts.Inspect(ctx, c.Cart, trusted, nil)

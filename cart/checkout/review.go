@@ -127,12 +127,24 @@ func (s *Service) attribute(ctx context.Context, customerCart *rules.State, gues
 
 // attributable returns the guest carts that are not kept from the owner of customerCart.
 func (s *Service) attributable(ctx context.Context, customerCart *rules.State, guests []rules.ID) (own []rules.ID, _ error) {
+	rows, err := s.rowsOfCarts(ctx, guests)
+	if err != nil {
+		return nil, err
+	}
+	contested := make(map[rules.ID]bool)
+	for _, row := range rows {
+		isRival, err := s.mayBeOfRivalClaim(ctx, row)
+		if err != nil {
+			return nil, err
+		}
+		contested[row.Cart] = contested[row.Cart] || isRival
+	}
 	for _, id := range guests {
 		login, err := s.loginOf(ctx, customerCart, id)
 		if err != nil {
 			return nil, err
 		}
-		if !login.HasGuestSale() {
+		if !login.HasGuestSale() && !contested[id] {
 			own = append(own, id)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // Claim identifies the entries and terms (discount codes, note and back-end prices) that the sale of an offer uses up
@@ -155,6 +156,9 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	}
 	if record != "" {
 		event.Write(d, record, "", false)
+	}
+	if len(claimed) > 0 {
+		handoff.RecordSale(s, event, d)
 	}
 	for _, l := range discounted {
 		e.endDiscount(d, l)

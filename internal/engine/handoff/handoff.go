@@ -21,6 +21,7 @@ import (
 const (
 	KeyRegister      = "uk" // SHA-256 of the agent's key
 	ViewRegister     = "uv" // the lines of the last response to the agent
+	SaleRegister     = "us" // empty; written by the event that clears the latest sale
 	CanceledRegister = "ux" // SHA-256 of the idempotency key under which the agent canceled the cart
 
 	claimPrefix = "uc." // SHA-256 of a claimed token; followed by the first 16 hex digits of that hash
@@ -75,6 +76,14 @@ func Depend(s *crdt.State, d *crdt.Delta) {
 			d.Base = d.Base.With(claim)
 			d.VV = d.VV.With(claim)
 		}
+	}
+}
+
+// RecordSale adds to d, which clears a sale, the mark by which an agent's update tells sold units from removed ones. It does nothing
+// unless s has an agent. event must have created d.
+func RecordSale(s *crdt.State, event crdt.Event, d *crdt.Delta) {
+	if _, hasAgent := s.Registers.Get(KeyRegister); hasAgent {
+		event.Write(d, SaleRegister, "", false)
 	}
 }
 

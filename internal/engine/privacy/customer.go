@@ -8,6 +8,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/engine/handoff"
 )
 
 // Account holds the facts about one customer id.
@@ -240,7 +241,15 @@ func (h *CustomerHistory) OwnerOf(c Checkout) Owner {
 	if h.byCustomer[c.Customer] != nil {
 		return h.follow(c.Customer, c.CreatedAt)
 	}
-	return h.OwnerOfGuest(c.Cart)
+	hasRivals := slices.ContainsFunc(h.ofCart[c.Cart], func(c Checkout) bool { return c.RivalClaim })
+	return doubtIf(hasRivals, h.OwnerOfGuest(c.Cart))
+}
+
+func doubtIf(doubtful bool, o Owner) Owner {
+	if doubtful && o == Own {
+		return Uncertain
+	}
+	return o
 }
 
 // OwnerOfGuest returns the owner of a guest cart that was merged into the cart of one of the accounts.
@@ -256,7 +265,7 @@ func (h *CustomerHistory) OwnerOfGuest(id rules.ID) Owner {
 func (h *CustomerHistory) OwnerOfCart(c store.Listed) Owner {
 	customer, ok := rules.CustomerOf(c.State)
 	if !ok {
-		return h.OwnerOfGuest(c.ID)
+		return doubtIf(handoff.Contested(c.State), h.OwnerOfGuest(c.ID))
 	}
 	if !h.reused[customer] {
 		return h.follow(customer, time.Time{})

@@ -24,8 +24,9 @@ type Checkout struct {
 	CreatedAt   time.Time
 	CompletedAt time.Time // zero unless it is completed
 
-	// Only a [CustomerHistory] needs this fact.
+	// Only a [CustomerHistory] needs these facts.
 	OnCustomerCart bool // Cart is an id of Customer's own carts
+	RivalClaim     bool // Cart is an agent's, and the person who opened the checkout may not be the one who logged in with it
 
 	// Only a [GuestHistory] needs these facts.
 	Email     string

@@ -158,14 +158,15 @@ func (c *change) merge(ctx context.Context, requested []requestedLine) ([]target
 		return nil, err
 	}
 	targets := match(c.State, v, requested)
-	seen := rules.ContextOf(v.vector)
+	seen, sold := rules.ContextOf(v.vector), v.soldLines(c.State)
 	for _, raises := range []bool{false, true} { // reductions come first, because they can make a raise fit the limits
 		for i := range targets {
 			t := &targets[i]
 			if t.wanted == t.seen || (t.wanted > t.seen) != raises {
 				continue
 			}
-			_, err := c.apply(ctx, rules.Request{Context: seen, Steps: []rules.Step{{Command: t.command()}}})
+			command := t.command(sold[t.id])
+			_, err := c.apply(ctx, rules.Request{Context: seen, Steps: []rules.Step{{Command: command}}})
 			if errors.Is(err, rules.ErrBusy) {
 				return nil, err
 			}
@@ -178,15 +179,16 @@ func (c *change) merge(ctx context.Context, requested []requestedLine) ([]target
 	return targets, nil
 }
 
-func (t *target) command() rules.Command {
+// command returns the command for the requested quantity, less the units that the shopper has bought meanwhile.
+func (t *target) command(sold int64) rules.Command {
 	line := rules.LineRef{ID: t.id}
 	if t.id == plainLineID(t.sku) {
 		line = rules.LineRef{SKU: t.sku}
 	}
-	if t.wanted == 0 {
+	if t.wanted <= sold {
 		return rules.Remove{Line: line}
 	}
-	return rules.Set{Line: line, Quantity: t.wanted}
+	return rules.Set{Line: line, Quantity: t.wanted - sold}
 }
 
 // explain returns the message for a line whose command was rejected with err.

@@ -53,7 +53,7 @@ func (s *Service) render(call *Call, ref Ref, state *rules.State, q *quote.Quote
 		ContinueURL: strings.ReplaceAll(s.cartURL, CodePlaceholder, ref.code()), ExpiresAt: v.ExpiresAt().UTC().Format(time.RFC3339),
 	}
 	for i, l := range shown {
-		title, image := s.textsOf(&l)
+		title, image := textsOf(&l)
 		r.Lines[i] = lineResponse{
 			ID: publicID(state, l.ID, l.SKU), Item: item{l.SKU, cmp.Or(title, l.SKU), l.UnitPrice, s.imageURL(image)},
 			Quantity: l.Quantity, Totals: [2]total{{"subtotal", l.Subtotal}, {"total", l.Subtotal}},
@@ -78,10 +78,10 @@ func (s *Service) render(call *Call, ref Ref, state *rules.State, q *quote.Quote
 }
 
 // textsOf returns the title and image of a line, unless the shop may have made them for this shopper. A back end can write
-// anything into a line that it prices, and a catalog endpoint can repeat a line's options.
-func (s *Service) textsOf(l *rules.LineView) (title, image string) {
-	mayShowOptions := s.carts.HasLiveCatalog() && l.ID != plainLineID(l.SKU)
-	if l.BackEndPrice || mayShowOptions {
+// anything into a line that it prices, and both it and a catalog endpoint can repeat a line's options.
+func textsOf(l *rules.LineView) (title, image string) {
+	hasOptions := l.ID != plainLineID(l.SKU)
+	if l.BackEndPrice || hasOptions {
 		return "", ""
 	}
 	title, _ = l.Title()

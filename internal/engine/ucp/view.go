@@ -26,7 +26,7 @@ const viewFormat = 1
 // view is the cart as the agent last saw it.
 type view struct {
 	lines []seenLine
-	// vector covers only the entries of lines, so that other writes, including that of the view, do not change it.
+	// vector covers only the entries of lines and the latest sale, so that other writes, including that of the view, do not change it.
 	vector crdt.VV
 }
 
@@ -47,11 +47,35 @@ func viewOf(s *rules.State, shown []rules.LineView) view {
 			latest[e.Dot.Replica] = max(latest[e.Dot.Replica], e.Dot.Seq)
 		}
 	}
+	if sale := s.Registers.Find(handoff.SaleRegister); sale != nil {
+		dot := sale.Stamp.Dot
+		latest[dot.Replica] = max(latest[dot.Replica], dot.Seq)
+	}
 	replicas := slices.Sorted(maps.Keys(latest))
 	for _, r := range replicas[:min(len(replicas), maxReplicas)] {
 		v.vector = append(v.vector, crdt.Dot{Replica: r, Seq: latest[r]})
 	}
 	return v
+}
+
+// soldLines returns the quantities of the view's lines that have left s, if there has been a sale that the agent has not seen.
+func (v view) soldLines(s *rules.State) map[rules.LineID]int64 {
+	sale := s.Registers.Find(handoff.SaleRegister)
+	if sale == nil || v.vector.Has(sale.Stamp.Dot) {
+		return nil
+	}
+	sold := make(map[rules.LineID]int64, len(v.lines))
+	for _, l := range v.lines {
+		sold[l.id] = l.quantity
+	}
+	isSeen := func(e crdt.Entry) bool { return v.vector.Has(e.Dot) }
+	for _, l := range s.Lines {
+		if slices.ContainsFunc(l.Counter, isSeen) {
+			id, _ := rules.LineOf(l.Key)
+			delete(sold, id)
+		}
+	}
+	return sold
 }
 
 func (v view) encode() string {
