@@ -13,9 +13,12 @@ import (
 // patientNode is the environment of a node that waits as long as it can for the shop and the ledger.
 var patientNode = []string{"CARTD_QUOTE_TIMEOUT=10s", "CARTD_LEDGER_TIMEOUT=10s"}
 
+// An edit replaces a text that occurs once in a file of a release.
+type edit struct{ file, from, to string }
+
 // longerTimeouts lists the timeouts in each release that a busy machine can exceed. A released test cannot be fixed, so
 // they are raised in a copy. No edit may change an assertion.
-var longerTimeouts = map[released.Release][]struct{ file, from, to string }{
+var longerTimeouts = map[released.Release][]edit{
 	released.Fifth: {
 		{"clients/js/test/server.test.js", "writeTimeout: 4000", "writeTimeout: 20_000"},
 		{"clients/js/test/server-pay.test.js", "writeTimeout: 5000", "writeTimeout: 20_000"},
@@ -30,7 +33,14 @@ var longerTimeouts = map[released.Release][]struct{ file, from, to string }{
 func patientRelease(t *testing.T) string {
 	t.Helper()
 	root := copyRelease(t)
-	for _, edit := range longerTimeouts[released.Latest()] {
+	applyEdits(t, root, longerTimeouts[released.Latest()])
+	return root
+}
+
+// applyEdits changes the copy of a release in root.
+func applyEdits(t *testing.T, root string, edits []edit) {
+	t.Helper()
+	for _, edit := range edits {
 		path := filepath.Join(root, edit.file)
 		text := readFile(t, path)
 		if n := strings.Count(text, edit.from); n != 1 {
@@ -38,5 +48,4 @@ func patientRelease(t *testing.T) string {
 		}
 		writeFile(t, path, strings.Replace(text, edit.from, edit.to, 1))
 	}
-	return root
 }
