@@ -24,7 +24,7 @@ export function commands(submit: Submit) {
     const code = `${text ?? ''}`.trim();
     // These cannot be a segment of a URL's path: nothing, one or two dots, or half a surrogate pair.
     const unsendable = /^\.{0,2}$|\p{Cs}/u.test(code);
-    return issue({ type, code }, undefined, unsendable ? { type: '/problems/validation-failed', detail: 'This is not a code.' } : undefined);
+    return issue({ type, code }, undefined, unsendable ? { type: '/problems/validation-failed', detail: 'This is not a discount code.' } : undefined);
   };
 
   return {

@@ -152,19 +152,29 @@ export class Login implements Identity {
   }
 
   /**
-   * Stores the customer's lines, because the merged cart does not tell which of them were saved for later. They must outlast
+   * Stores both carts' lines, because the merged cart does not tell which of them were saved for later. They must outlast
    * the page, which may be left during the merge. A refused read does not hold up the login.
    */
-  async #recordCustomerLines(state: State) {
-    const { context, beforeMerge } = state;
-    if (beforeMerge?.context === context) return;
-    const { line_items } = await peek(await this.#readCustomerCart(state));
-    await this.#tab.access((now) => (now.key?.id === state.key?.id ? { beforeMerge: line_items && { context, line_items } } : undefined));
+  async #recordLines(state: State) {
+    const { key, cart, context, beforeMerge } = state;
+    if (!key) return;
+    const { id, token } = key;
+    const known = beforeMerge?.id === id && beforeMerge.context === context ? beforeMerge : undefined;
+    const linesOf = async (read: Promise<Response>) => {
+      const { line_items, merged_into } = await peek(await read);
+      return merged_into ? undefined : line_items;
+    };
+    const [customer, guest] = await Promise.all([
+      known?.customer ?? linesOf(this.#readCustomerCart(state)),
+      // The cart of a link has not been read yet.
+      known?.guest ?? cart.line_items ?? (token && linesOf(this.request('GET', `/carts/${id}`, { 'Cart-Token': token }))),
+    ]);
+    await this.#tab.access((now) => (now.key?.id === id ? { beforeMerge: { id, context, customer, guest } } : undefined));
   }
 
   async #merge(state: State) {
     const { key, context } = state;
-    await this.#recordCustomerLines(state);
+    await this.#recordLines(state);
     const merge = (cart_context?: string) => this.request('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
     const response = await merge(context || undefined);
     // Merge without the context if this node is behind. The guest's missing changes are merged later as late writes.
@@ -184,7 +194,7 @@ export class Login implements Identity {
     this.#report = merge_report;
     this.#accepted = true;
     await moveTo(this.#tab, from, cart, response, ({ beforeMerge, context, queue }) => {
-      const commands = keepInOrder(cart, from.key ? [from.cart, { ...beforeMerge }] : []);
+      const commands = keepInOrder(cart, from.key ? [{ line_items: beforeMerge?.guest }, { line_items: beforeMerge?.customer }] : []);
       const entries = commands.map((command) => ({ command, context, at: Date.now(), replays: [] }));
       return { owner, beforeMerge: undefined, queue: [...entries, ...queue] };
     });

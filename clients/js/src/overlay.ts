@@ -32,15 +32,15 @@ export function overlay(cart: Partial<CurrentCart>, entries: { command: Command;
       cart = applyEdit(cart, command);
       continue;
     }
-    const { type, operation_id, quantity: units, ...item } = command;
-    const line = { ...(preview && { unit_price: null, ...preview }), ...item, options: Object.fromEntries(entriesOf(item.options)), quantity: 0, ...lines.get(lineKey(item)) } as CurrentLine;
-    const by = +(units ?? 1);
+    const { type, operation_id, ...item } = command;
+    const line = { ...(preview && { unit_price: null, ...preview }), ...item, options: Object.fromEntries(entriesOf(item.options)), quantity: 0, ...lines.get(lineKey(command)) } as CurrentLine;
+    const by = +(command.quantity ?? 1);
     line.metadata &&= { ...line.metadata, ...item.metadata } as CurrentLine['metadata'];
     line.quantity = type === 'add' ? line.quantity + by : type === 'decrement' ? line.quantity - by : type === 'set' ? by : 0;
     line.subtotal = line.unit_price && { currency, amount: line.unit_price.amount * line.quantity };
     if (type === 'clear') lines.clear();
-    else if (line.quantity > 0) lines.set(lineKey(item), line);
-    else lines.delete(lineKey(item));
+    else if (line.quantity > 0) lines.set(lineKey(command), line);
+    else lines.delete(lineKey(command));
   }
   const line_items = [...lines.values()];
   return {

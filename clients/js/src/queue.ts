@@ -50,8 +50,8 @@ export interface State {
   given?: string;
   /** The customer cart's id, and the name that the credentials had for its customer. */
   owner?: { cart: string; subject?: string };
-  /** The customer cart's lines before a login's merge, and the guest cart's context at that time. */
-  beforeMerge?: { context: string; line_items: CurrentCart['line_items'] };
+  /** The lines that were read before a login's merge, and the guest cart's id and context at that time. */
+  beforeMerge?: { id: string; context: string; customer?: CurrentCart['line_items']; guest?: CurrentCart['line_items'] };
   /** The checkouts of a guest cart that were not canceled, latest first, and those among them that leave lines out. */
   checkouts?: { cart: string; ids: string[]; partial?: string[] };
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */
@@ -175,7 +175,7 @@ export const attachCart = (key: CartKey | undefined, { cart, context }: Pick<Sta
  */
 export const leaveCart = (problem?: Problem, key?: CartKey) => (state: State) => {
   const rest = { ...state, owner: undefined, ...(problem && reject(pendingOf(state), problem)(state)) };
-  return { ...rest, ...attachCart(key, { cart: { currency: state.cart.currency }, context: '' })(rest) };
+  return { ...rest, ...attachCart(key, initial(key, state.cart.currency))(rest) };
 };
 
 export const cartReplaced: Problem = { type: '/problems/cart-replaced', detail: 'The cart was replaced.' };

@@ -22,7 +22,7 @@ export function createQuotes(client: CartClient, request: Requester, saved: () =
   /** Keeps a quote, unless the cart that it was computed for is not the one shown. */
   const accept = (quote: Quote, cart: Cart) => {
     if (pricedContentsOf(cart) !== pricedContentsOf(client.current)) return;
-    last = { quote, cart };
+    last = { cart, quote };
     onChange();
   };
 
@@ -30,7 +30,7 @@ export function createQuotes(client: CartClient, request: Requester, saved: () =
     accept,
 
     /** Returns the last quote if it belongs to `cart`. */
-    of: (cart: CurrentCart) => (last && pricedContentsOf(last.cart) === pricedContentsOf(cart) ? last.quote : undefined),
+    of: (cart: CurrentCart) => (last && pricedContentsOf(cart) === pricedContentsOf(last.cart) ? last.quote : undefined),
 
     /** Returns the last quote that was current, with the cart that it was computed for. */
     last: () => last,

@@ -81,8 +81,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   const step = async (): Promise<unknown> => {
     const state = await access();
     if (signal.aborted) return;
-    const { key, queue } = state;
     const pending = pendingOf(state);
+    const { key, queue } = state;
     const edit = queue.length ? undefined : editsOf(state)[0];
 
     if (!pending.length) {
@@ -99,7 +99,7 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       }
     }
     const tooOld = edit ? !recent(edit) : queue.length && expired(queue[0]);
-    if (tooOld) return settle(state, reject([pending[0]], { type: '/problems/command-expired', detail: 'This change expired.' }));
+    if (tooOld) return settle(state, reject([pending[0]], { type: '/problems/command-expired', detail: 'This change expired before it was saved.' }));
     if (edit && isStray(edit, key)) return settle(state, reject([edit], cartReplaced));
 
     stale = false;

@@ -76,7 +76,7 @@ export function createTab(options: TabOptions) {
       throw error;
     }
     unstored.splice(0, count);
-    const changed = next.round !== state.round || pendingOf(next).length !== pendingOf(state).length;
+    const changed = next.round !== state.round || pendingOf(state).length !== pendingOf(next).length;
     state = next;
     if (changed) announce();
     return state;
@@ -171,5 +171,5 @@ export function createTab(options: TabOptions) {
     });
   };
 
-  return { client, signal, quotes, access, saved, start, submit };
+  return { client, signal, access, submit, saved, quotes, start };
 }

@@ -205,7 +205,7 @@ test("going back to a guest's cached page logs nobody out", async (t) => {
 
 /** Opens the model of a page without elements. */
 async function openModel(t, jwt) {
-  globalThis.document ??= Object.assign(new EventTarget(), { documentElement: { lang: 'en' } });
+  globalThis.document ??= Object.assign(new EventTarget(), { documentElement: { lang: 'en' }, querySelector: () => null });
   globalThis.addEventListener ??= () => {};
   const { url } = await startProxy(t, cartd);
   const model = new Model({ url, currency: 'EUR', jwt });
@@ -239,6 +239,33 @@ test('an add moves back a line that another device has saved meanwhile', async (
   await cartd.send(cart.key, 'PATCH', `/line-items/${id}`, { metadata: { saved_for_later: 'true' } });
   await cart.add({ sku: 'MUG' });
   assert.deepEqual(quantities({ line_items: model.lines }), { MUG: 2 });
+});
+
+test('the stored add clears the mark of a line that was saved and removed', async (t) => {
+  const { model, cart } = await openModel(t);
+  model.views.add({ hasAttribute: () => true });
+  await cart.add({ sku: 'MUG', metadata: { saved_for_later: 'true' } });
+  await cart.remove({ sku: 'MUG' });
+  const added = cart.add({ sku: 'MUG' }, { preview: { title: 'Mug' } });
+  assert.deepEqual(cart.pending.map(({ metadata }) => metadata), [{ saved_for_later: 'false' }]);
+  assert.equal(model.lines[0].title, 'Mug');
+  await added;
+  assert.deepEqual(quantities({ line_items: model.lines }), { MUG: 1 });
+});
+
+test('an add sends no mark in a shop that does not save lines', async (t) => {
+  const { cart } = await openModel(t);
+  const { line_items: [{ metadata }] } = await cart.add({ sku: 'MUG' });
+  assert.deepEqual(metadata, {});
+});
+
+test('products with the same name keep their own refusals', async (t) => {
+  const { model, cart } = await openModel(t);
+  const add = (sku, quantity) => cart.add({ sku, quantity }, { preview: { title: 'Gift' } });
+  await Promise.allSettled([add('MUG', -1), add('TEA', -1)]);
+  assert.equal(model.refusals.size, 2);
+  await add('MUG', 1);
+  assert.deepEqual([...model.refusals.values()].map(({ name }) => name), ['Gift']);
 });
 
 test('the payment button takes no more from a gift card than was shown', async (t) => {

@@ -13,7 +13,7 @@ const { Availability } = await internal('availability');
 const { Model } = await internal('model');
 const { cartd } = await startShop();
 
-globalThis.document = Object.assign(new EventTarget(), { documentElement: { lang: 'en' }, body: { append() {} } });
+globalThis.document = Object.assign(new EventTarget(), { documentElement: { lang: 'en' }, body: { append() {} }, querySelector: () => null });
 globalThis.addEventListener = () => {};
 
 const mug = { sku: 'MUG' };

@@ -157,6 +157,26 @@ describe('the server handler', () => {
     }
   });
 
+  test('an add moves a saved line back at its maximum quantity, in one write', async () => {
+    const { carts, requests, context } = await guest();
+    const rare = { sku: 'RARE', quantity: 2 };
+    await carts.add({ ...rare, ...savedForLater(true) });
+    requests.length = 0;
+    const { cart } = await carts.add({ ...rare, ...savedForLater(false) }, { context, idempotencyKey: 'at-maximum' });
+    assert.deepEqual(quantities({ line_items: cart.line_items.filter(notSavedForLater) }), { RARE: 2, TEA: 1 });
+    assert.equal(requests.filter(({ method }) => method === 'POST').length, 1);
+    await assert.rejects(carts.add({ ...tea, ...savedForLater(false) }, { idempotencyKey: 'at-maximum' }), hasProblem('idempotency-key-reused'));
+  });
+
+  test('a repeated add leaves a line alone that was saved since', async () => {
+    const { carts } = await guest();
+    const add = () => carts.add({ ...tea, ...savedForLater(false) }, { idempotencyKey: 'before-saving' });
+    await add();
+    await carts.updateLine(tea, savedForLater(true));
+    const { cart } = await add();
+    assert.deepEqual([quantities(cart), cart.line_items.filter(notSavedForLater)], [{ MUG: 1, TEA: 2 }, []]);
+  });
+
   test('a login keeps in the order what either cart was about to buy', async () => {
     const [laptop, phone] = [await guest(), await guest()];
     await phone.carts.updateLine(mug, savedForLater(false));

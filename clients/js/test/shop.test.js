@@ -81,6 +81,26 @@ for (const [ofCustomer, ofGuest, merged] of [
   }
 }
 
+for (const losesResponse of [false, true]) {
+  test(`a link's cart stays in the order of a customer who saved its product${losesResponse ? ', if the response is lost' : ''}`, async (t) => {
+    const laptop = await open(t, customer());
+    const guest = await open(t);
+    await fill(laptop.cart, '1 saved');
+    await fill(guest.cart, '1');
+    let cuts = losesResponse;
+    const send = async (url, init) => {
+      const response = await fetch(url, init);
+      if (!cuts || !url.endsWith('/merge')) return response;
+      cuts = false;
+      throw new TypeError('the response was lost');
+    };
+    const { cart } = await open(t, laptop.as, { key: guest.cart.key, store: new Map(), name: randomUUID(), fetch: send });
+    await cart.logIn();
+    await until(() => !cart.pending.length);
+    assert.equal(describeLines(cart.current), '1');
+  });
+}
+
 test("a login keeps the guest's order if the customer's cart cannot be read first", async (t) => {
   const laptop = await open(t, customer());
   const phone = await open(t);

@@ -48,8 +48,9 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
   const expiry = loginExpired ? unauthorized : undefined;
   const loginProblem = login?.outdated ? loginChanged : expiry;
   const problem = loginProblem ?? model.problem;
-  const alerts = [...refusals].map(([name, refusal]) => language.label('refused', { text: problemText(model, refusal), name }));
-  if (problem && ![...refusals.values()].includes(problem)) alerts.push(problemText(model, problem));
+  const refused = [...refusals.values()];
+  const alerts = refused.map(({ name, problem }) => language.label('refused', { text: problemText(model, problem), name }));
+  if (problem && !refused.some((refusal) => refusal.problem === problem)) alerts.push(problemText(model, problem));
   const isShown = (message: QuoteMessage) => (isObstacle(message) ? !hideObstacles : !hideErrors || message.severity !== 'error');
   const notices = messages
     .filter((message) => isAboutOrder(message) && isShown(message))

@@ -48,8 +48,8 @@ export class Model extends EventTarget {
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
-  /** Why changes to products were rejected, by the product's name. */
-  readonly refusals = new Map<string, Problem>();
+  /** Why changes to products were rejected, by line key. */
+  readonly refusals = new Map<string, { name: string; problem: Problem }>();
   login?: BrowserLogin;
   client?: ShopClient;
   quoting?: Quoting;
@@ -251,7 +251,9 @@ export class Model extends EventTarget {
     client.add = (item: LineItemAdd, options?: { preview?: Preview }) => {
       const toOrder = { ...item, metadata: { ...savedForLater(false).metadata, ...item?.metadata } };
       const movesBack = () => lineMovedBack(client.current, toOrder) && this.#savesLines;
-      const added = movesBack() ? add(toOrder) : add(item, options).then((cart) => {
+      // A line keeps its mark after a removal. The stored command must clear it, because the page may be left before the response.
+      const mayBeMarked = !findLine(client.current, toOrder) && this.#savesLines;
+      const added = mayBeMarked || movesBack() ? add(toOrder, options) : add(item, options).then((cart) => {
         if (!movesBack()) return cart;
         // The line was saved on another device, so the add went to the saved units.
         void client.decrement(item, item.quantity ?? 1);
@@ -259,7 +261,7 @@ export class Model extends EventTarget {
       });
       added.catch(() => {}); // The page may listen for `refused` instead of awaiting the promise.
       this.#titles.set(lineKey(toOrder), options?.preview?.title);
-      if (this.refusals.delete(this.#nameOf(toOrder))) this.problem = undefined;
+      if (this.refusals.delete(lineKey(toOrder))) this.problem = undefined;
       this.#showOnceStored();
       return added;
     };
@@ -337,7 +339,7 @@ export class Model extends EventTarget {
     client.addEventListener('change', () => this.#changed(client));
     client.addEventListener('refused', ({ detail: { command, problem } }) => {
       this.problem = problem;
-      if (command.sku && problem.status) this.refusals.set(this.#nameOf(command as Line), problem);
+      if (command.sku && problem.status) this.refusals.set(lineKey(command), { name: this.#nameOf(command as Line), problem });
       this.notify();
     });
     for (const type of ['focus', 'visibilitychange']) addEventListener(type, this.catchUp);

@@ -21,3 +21,6 @@ export function headersOf(session: Session, latest: string, { context, idempoten
 /** Reports whether cartd could not use a context, as with one from before a login, a logout or a purchase. */
 export const isForeignContext = (error: unknown): boolean =>
   error instanceof CartdError && error.problem.status === 400 && error.problem.detail.startsWith('Cart-Context');
+
+/** Reports whether an idempotency key was used before with another body. */
+export const isKeyReused = (error: unknown): boolean => error instanceof CartdError && error.problem.type === '/problems/idempotency-key-reused';

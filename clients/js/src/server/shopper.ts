@@ -1,12 +1,13 @@
 // The calls that pages and actions make for the shopper of the present request.
 import { fieldOf, invalidForm, parseCartForm, type FormFields } from '../forms.js';
-import { findLine, lineNotFound, sameIds, selectedIds, selectionIgnored, selectLines, type LineChanges, type LineFilter } from '../lines.js';
-import { lineMovedBack } from '../saved.js';
+import {
+  findLine, isSavedForLater, lineNotFound, sameIds, selectedIds, selectionIgnored, selectLines, type LineChanges, type LineFilter,
+} from '../lines.js';
 import type {
-  Cart, CartPatch, Checkout, CurrentLine, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot,
+  Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot,
 } from '../types.js';
 import { checkout, type CheckoutOptions } from './checkout.js';
-import { headersOf, isForeignContext, type CommandOptions } from './context.js';
+import { headersOf, isForeignContext, isKeyReused, type CommandOptions } from './context.js';
 import { CartdError, cartdError, shopperProblem } from './error.js';
 import { readForm } from './incoming.js';
 import { handOff } from './handoff.js';
@@ -98,15 +99,13 @@ interface Write {
   body?: object;
   /** Whether it can remove units, and so must not reach a cart that the shopper has not seen. */
   removes?: boolean;
-  /** Called with the cart as it is before the write. */
-  inspect?(cart: Cart): void;
 }
 
+const operationWrite = (operation: Record<string, unknown>): Write =>
+  ({ method: 'POST', path: '/operations', body: { operations: [operation] }, removes: operation.type !== 'add' });
+
 export function createShopper(open: OpenSession, onError: (error: unknown) => void, select?: LineFilter): Shopper {
-  const command = async ({ method, path, body, removes, inspect }: Write, options: CommandOptions = {}) => {
-    const session = await open('write');
-    const { cart, context } = await session.ensure(options.idempotencyKey);
-    inspect?.(cart);
+  const write = async (session: Session, { cart, context }: Snapshot, { method, path, body, removes }: Write, options: CommandOptions = {}) => {
     const fullPath = `/carts/${cart.id}${typeof path === 'string' ? path : path(cart)}`;
     const send = (given: CommandOptions) => session.call<Cart | { cart: Cart }>(method, fullPath, headersOf(session, context, given), body);
     const reply = await send(options).catch((error) => {
@@ -117,8 +116,11 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     session.wrote(reply.response);
     return snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body });
   };
-  const operate = (operation: Record<string, unknown>, options?: CommandOptions, inspect?: Write['inspect']) =>
-    command({ method: 'POST', path: '/operations', body: { operations: [operation] }, removes: operation.type !== 'add', inspect }, options);
+  const command = async (request: Write, options?: CommandOptions) => {
+    const session = await open('write');
+    return write(session, await session.ensure(options?.idempotencyKey), request, options);
+  };
+  const operate = (operation: Record<string, unknown>, options?: CommandOptions) => command(operationWrite(operation), options);
   const codePath = (code: string) => `/discount-codes/${segment(code)}`;
 
   const shopper: Shopper = {
@@ -148,12 +150,26 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
 
     async add(item, more) {
       const { sku, options, quantity, metadata } = item;
-      let saved: CurrentLine | undefined;
-      const added = await operate({ type: 'add', sku, options, quantity: strict(quantity), metadata }, more, (cart) => (saved = lineMovedBack(cart, item)));
-      // A line that is still saved was not moved, because the request repeated an earlier one.
-      if (!saved || lineMovedBack(added.cart, item)) return added;
-      // This is a second write, because a repeated request must have the same body as the first.
-      return shopper.decrement(item, Math.min(saved.quantity, quantity ?? 1), { context: added.context });
+      const add = { type: 'add', sku, options, quantity: strict(quantity), metadata };
+      const units = quantity ?? 1;
+      // An invalid quantity is left for the node to reject.
+      const mayMoveBack = metadata?.saved_for_later === 'false' && Number.isInteger(units) && units > 0;
+      if (!mayMoveBack) return operate(add, more);
+
+      const session = await open('write');
+      const snapshot = await session.ensure(more?.idempotencyKey);
+      const line = findLine(snapshot.cart, item);
+      const sendAdd = () => write(session, snapshot, operationWrite(add), more);
+      if (!line) return sendAdd();
+      const set = { ...add, type: 'set', quantity: Math.max(line.quantity, units) };
+      // The quantity comes from the cart as it is now, so a form's older context does not apply.
+      const sendSet = () => write(session, snapshot, operationWrite(set), { ...more, context: snapshot.context });
+      const [send, sendOther] = isSavedForLater(line) ? [sendSet, sendAdd] : [sendAdd, sendSet];
+      // A repeated request must have the body of the first, which may have found the line with the other mark.
+      return send().catch((error) => {
+        if (!isKeyReused(error)) throw error;
+        return sendOther();
+      });
     },
     set: ({ sku, options }, quantity, more) => operate({ type: 'set', sku, options, quantity: strict(quantity) }, more),
     decrement: ({ sku, options }, quantity, more) => operate({ type: 'decrement', sku, options, quantity: strict(quantity) }, more),
