@@ -104,7 +104,7 @@ export class AddElement extends CartdElement {
     this.#problem = await model.run((client) => {
       this.#confirm();
       return client.add(item, { preview });
-    }, true);
+    }, undefined, true);
     if (this.#problem) this.#added = false;
     this.#unitsAtRejection = model.cart.total_quantity;
     void this.update();

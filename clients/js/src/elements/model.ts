@@ -48,6 +48,8 @@ export class Model extends EventTarget {
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
+  /** The names of the products whose changes were rejected. Subclasses of the elements may read it. */
+  readonly refusedProducts = new WeakMap<Problem, string>();
   /** Why changes to products were rejected, by line key. */
   readonly refusals = new Map<string, { name: string; problem: Problem }>();
   login?: BrowserLogin;
@@ -168,9 +170,10 @@ export class Model extends EventTarget {
 
   /**
    * Runs an action of the shopper, and returns its problem if it fails.
+   * @param product the name under which `refusedProducts` lists the problem, instead of the line's
    * @param keepRefusals is for an add, which may be one of many before the shopper looks at the cart
    */
-  async run(action: (client: ShopClient) => unknown, keepRefusals?: boolean): Promise<Problem | undefined> {
+  async run(action: (client: ShopClient) => unknown, product?: string, keepRefusals?: boolean): Promise<Problem | undefined> {
     this.clearNotices(keepRefusals);
     try {
       const client = this.client ?? (await this.opened);
@@ -183,6 +186,7 @@ export class Model extends EventTarget {
     } catch (error) {
       const { problem } = error as { problem?: Problem };
       if (!problem) console.error(error);
+      if (product && problem?.status) this.refusedProducts.set(problem, product);
       // A checkout is not retried, so another request must notice that the connection is back.
       if (this.#unreachable) setTimeout(() => this.client?.refresh(), readingTime);
       this.problem = problem ?? noResponse;
@@ -339,7 +343,11 @@ export class Model extends EventTarget {
     client.addEventListener('change', () => this.#changed(client));
     client.addEventListener('refused', ({ detail: { command, problem } }) => {
       this.problem = problem;
-      if (command.sku && problem.status) this.refusals.set(lineKey(command), { name: this.#nameOf(command as Line), problem });
+      if (command.sku && problem.status) {
+        const name = this.#nameOf(command as Line);
+        this.refusals.set(lineKey(command), { name, problem });
+        this.refusedProducts.set(problem, name);
+      }
       this.notify();
     });
     for (const type of ['focus', 'visibilitychange']) addEventListener(type, this.catchUp);
