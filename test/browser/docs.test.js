@@ -66,7 +66,7 @@ inBrowser('the example of every route runs', {}, async (page) => {
     assert.ok(response.ok(), `${path}: ${await response.text()}`);
     return { ...(await response.json()), context: response.headers()['cart-context'] };
   };
-  for (const { id, command, variables } of examples) {
+  for (let { id, command, variables } of examples) {
     const cart = await post('/v1/carts', { data: { currency: 'EUR', line_items: [{ sku: 'MUG', unit_price: { amount: 3010, currency: 'EUR' } }] } });
     /** @type {Record<string, string>} */
     const env = { cart_id: cart.id, token: cart.token, cart_context: cart.context, line_item_id: cart.line_items[0].id, code: 'SPRING', customer_id: 'reader', attempt: '1', quoted_total: '3010' };
@@ -75,6 +75,13 @@ inBrowser('the example of every route runs', {}, async (page) => {
       if (command.includes('attempt')) await post(`/v1/checkouts/${env.checkout_id}/payments`);
     }
     if (variables.includes('$customer_id')) await post('/v1/me/cart/merge', { headers: { 'Cart-Customer': env.customer_id }, data: await post('/v1/carts', { data: { currency: 'EUR' } }).then(({ id, token }) => ({ cart_id: id, token })) });
+    if (id === 'HandOffCart') { // It needs an agent's cart, and that cart's key instead of the example's.
+      const headers = { 'UCP-Agent': 'profile="https://agent.example/profile"' };
+      const agentCart = await post('/ucp/2026-08-25/carts', { headers, data: { line_items: [] } });
+      const [cartId, key] = agentCart.id.replace('cart_', '').split('.');
+      env.cart_id = cartId;
+      command = command.replace(/"key":"[\w-]+"/, `"key":"${key}"`);
+    }
     const stream = command.includes(' -N ') ? '--max-time 1 || true' : '';
     const response = execFileSync('sh', ['-uc', `${command} --silent --include --noproxy '*' ${stream}`], { env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' });
     assert.match(response, /^HTTP\/1.1 2/, `${id}:\n${command}\n${response}`);
