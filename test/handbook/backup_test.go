@@ -17,7 +17,7 @@ import (
 )
 
 func TestHandbookBackup(t *testing.T) {
-	followPage(t, "backup.md",
+	followPage(t, readPage(t, "backup.md"),
 		handbook.Scenario{Name: "file", Run: restoreSQLiteBackup, Sections: []string{"Restoring a data directory", "Testing a backup"}},
 		handbook.Scenario{Name: "archive", Run: recoverFromArchive, Sections: []string{
 			"Backing up PostgreSQL", "From a second server", "From the archive",

@@ -21,7 +21,7 @@ import (
 )
 
 func TestHandbookDeployment(t *testing.T) {
-	followPage(t, "deployment.md",
+	followPage(t, readPage(t, "deployment.md"),
 		handbook.Scenario{Name: "settings", Run: checkSettings},
 		handbook.Scenario{Name: "one node", Sections: []string{"One node"}, Run: deployOneNode},
 		handbook.Scenario{Name: "region", Sections: []string{"A region"}, Run: deployRegion})

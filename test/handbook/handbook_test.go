@@ -11,18 +11,21 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// readPage reads the named page in the docs directory.
-func readPage(t *testing.T, name string) *handbook.Page {
+// readPage reads the named files of the docs directory as one page.
+func readPage(t *testing.T, names ...string) *handbook.Page {
 	t.Helper()
-	return handbook.Read(t, testutil.Path("docs", name))
+	var paths []string
+	for _, name := range names {
+		paths = append(paths, testutil.Path("docs", name))
+	}
+	return handbook.Read(t, paths...)
 }
 
 // followPage checks that the scenarios cover every command on a page. In the release tier, it also runs them in
 // parallel.
-func followPage(t *testing.T, name string, scenarios ...handbook.Scenario) {
+func followPage(t *testing.T, page *handbook.Page, scenarios ...handbook.Scenario) {
 	t.Helper()
 	t.Parallel()
-	page := readPage(t, name)
 	page.Covered(t, scenarios...)
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {

@@ -88,7 +88,7 @@ func TestHandbookOperations(t *testing.T) {
 	for _, d := range drills {
 		scenarios = append(scenarios, handbook.Scenario{Name: d.name, Sections: d.sections, Run: d.follow})
 	}
-	followPage(t, "operations.md", scenarios...)
+	followPage(t, readPage(t, "operations.md"), scenarios...)
 }
 
 func (d drill) follow(t *testing.T, o *handbook.Operator) {

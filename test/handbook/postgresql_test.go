@@ -14,7 +14,7 @@ import (
 
 func TestHandbookPostgreSQL(t *testing.T) {
 	const replication = "Logical replication"
-	followPage(t, "postgresql.md",
+	followPage(t, readPage(t, "postgresql.md"),
 		handbook.Scenario{Name: "privileges", Run: grantPrivileges, Sections: []string{"Privileges", "Tables and views"}},
 		handbook.Scenario{Name: "open tables", Run: findOpenTables, Sections: []string{"Checking who can use the tables"}},
 		handbook.Scenario{Name: "subscriber", Run: upgradeSubscriberFirst, Sections: []string{replication}},

@@ -21,7 +21,7 @@ import (
 )
 
 func TestHandbookRotation(t *testing.T) {
-	followPage(t, "rotation.md",
+	followPage(t, readPage(t, "rotation.md"),
 		handbook.Scenario{Name: "regions", Sections: []string{"The three steps"}, Run: rotateInTwoRegions},
 		handbook.Scenario{Name: "mistakes", Run: rotateWithMistakes},
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},

@@ -5,6 +5,8 @@ package handbook
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -72,4 +74,16 @@ func TestShell(t *testing.T) {
 			t.Errorf("unexpected output of ssh: %q", output)
 		}
 	}})
+}
+
+func TestSeveralFilesAreOnePage(t *testing.T) {
+	second := filepath.Join(t.TempDir(), "second.md")
+	if err := os.WriteFile(second, []byte("# Recovery\n\nRestore it:\n\n```sh\ntrue\n```\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f := &failures{TB: t}
+	p := Read(t, "testdata/page.md", second)
+	p.Says(f, "Recovery", "Restore it")
+	p.Covered(f, Scenario{Sections: []string{"Restart", "Hosts"}})
+	f.want(`second.md:5: no scenario runs the commands of "Recovery"`)
 }

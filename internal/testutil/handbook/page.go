@@ -1,15 +1,16 @@
 package handbook
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// Page is a parsed Markdown file.
+// Page holds the sections of one or more Markdown files.
 type Page struct {
-	path   string
+	path   string            // of all files, for messages
 	text   map[string]string // by heading; a section ends at the next heading of any level
 	blocks []block
 }
@@ -17,7 +18,7 @@ type Page struct {
 // block is a fenced code block.
 type block struct {
 	section, language, text string
-	line                    int
+	position                string // file and line
 }
 
 func (b block) isCommand() bool { return b.language == "sh" || b.language == "sql" }
@@ -27,14 +28,23 @@ var (
 	fence   = regexp.MustCompile("^( *)```(.*)")
 )
 
-// Read parses the Markdown file at path. Its headings must be unique.
-func Read(tb testing.TB, path string) *Page {
+// Read parses the Markdown files at paths as one page, for procedures that span several files. Their headings must be
+// unique.
+func Read(tb testing.TB, paths ...string) *Page {
+	tb.Helper()
+	p := &Page{path: strings.Join(paths, ", "), text: make(map[string]string)}
+	for _, path := range paths {
+		p.parse(tb, path)
+	}
+	return p
+}
+
+func (p *Page) parse(tb testing.TB, path string) {
 	tb.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	p := &Page{path: path, text: make(map[string]string)}
 	var (
 		section, indent string
 		open            *block
@@ -42,7 +52,7 @@ func Read(tb testing.TB, path string) *Page {
 	for i, line := range strings.Split(string(content), "\n") {
 		switch f, h := fence.FindStringSubmatch(line), heading.FindStringSubmatch(line); {
 		case f != nil && open == nil:
-			open, indent = &block{section: section, language: f[2], line: i + 1}, f[1]
+			open, indent = &block{section: section, language: f[2], position: fmt.Sprintf("%s:%d", path, i+1)}, f[1]
 		case f != nil:
 			p.blocks, open = append(p.blocks, *open), nil
 		case open != nil:
@@ -56,9 +66,8 @@ func Read(tb testing.TB, path string) *Page {
 		p.text[section] += line + "\n"
 	}
 	if open != nil {
-		tb.Fatalf("%s:%d: unterminated code block", path, open.line)
+		tb.Fatalf("%s: unterminated code block", open.position)
 	}
-	return p
 }
 
 // Says fails the test unless the section contains each phrase. Line breaks are ignored.

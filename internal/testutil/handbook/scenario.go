@@ -32,7 +32,7 @@ func (p *Page) Covered(tb testing.TB, scenarios ...Scenario) {
 	}
 	for _, b := range p.blocks {
 		if b.isCommand() && !slices.Contains(sections, b.section) {
-			tb.Errorf("%s:%d: no scenario runs the commands of %q", p.path, b.line, b.section)
+			tb.Errorf("%s: no scenario runs the commands of %q", b.position, b.section)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (o *Operator) checkAllRan(sections []string) {
 	o.tb.Helper()
 	for _, b := range o.page.blocks {
 		if b.isCommand() && slices.Contains(sections, b.section) && !o.ran[b] {
-			o.tb.Errorf("%s:%d: this block of %q was not run", o.page.path, b.line, b.section)
+			o.tb.Errorf("%s: this block of %q was not run", b.position, b.section)
 		}
 	}
 }
