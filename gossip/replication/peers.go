@@ -355,7 +355,7 @@ const (
 )
 
 // The range of wire versions that this release supports. MaxWire is raised by every change that adds a route, field,
-// frame type or context format. See [Core.Wire], and docs/upgrading.md#mixed-releases for what each version added.
+// frame type or context format. See [Core.Wire], and docs/formats.md#protocol-versions for what each version added.
 const (
 	MinWire = 1
 	MaxWire = 7

@@ -38,7 +38,7 @@ func TestVersionsAgree(t *testing.T) {
 	for file, pattern := range map[string]string{
 		"CONTRIBUTING.md":                   `\bv` + versionPattern,
 		"docs/install.md":                   `(?:\bv|cartd_)` + versionPattern,
-		"deploy/helm/cartd/Chart.yaml":      `^version: (.*)`,
+		"deploy/helm/cartd/Chart.yaml":      `^(?:version|appVersion): "?([^"\n]*)`,
 		"package.json":                      npmPackage,
 		"clients/js/package.json":           npmPackage,
 		"clients/js/package-lock.json":      npmPackage,
@@ -90,7 +90,7 @@ func TestProtocolTable(t *testing.T) {
 			want = append(want, fmt.Sprintf("%d | %s", r.MaxWire, r.Version))
 		}
 	}
-	if got := captures(testutil.ReadFile(t, "docs/upgrading.md"), `^\| (\d+ \| [^|]+) \|`); !slices.Equal(got, want) {
-		t.Errorf("docs/upgrading.md has the protocol versions %q, want %q", got, want)
+	if got := captures(testutil.ReadFile(t, "docs/formats.md"), `^\| (\d+ \| [^|]+) \|`); !slices.Equal(got, want) {
+		t.Errorf("docs/formats.md has the protocol versions %q, want %q", got, want)
 	}
 }
