@@ -3,3 +3,4 @@ name: cartd
 description: A region of cartd, the replicated shopping-cart service, on an existing PostgreSQL database
 type: application
 version: 0.6.0
+appVersion: "0.6.0"
