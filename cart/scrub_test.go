@@ -23,10 +23,11 @@ type scrubStore struct {
 func (s scrubStore) Scrub(context.Context) error { return <-s.results }
 func (scrubStore) Close() error                  { return nil }
 
-// A store is scrubbed at the times that docs/backup.md gives, and consecutive failures are logged once.
+// A store is scrubbed at the times that the manual gives, and consecutive failures are logged once.
 func TestScrubbing(t *testing.T) {
 	const warning = "cannot scrub the remnants of erased carts from the store"
-	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
+	page := handbook.Read(t, "../docs/reference/privacy.md")
+	page.Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		db, began := scrubStore{results: make(chan error)}, time.Now()

@@ -16,19 +16,18 @@ import (
 type exception string
 
 const (
-	submitted   exception = "A checkout with a guest's email is hers, even with details or lines that an earlier guest left in the cart."
+	submitted   exception = "A checkout with a guest's email belongs to that guest, even with details or lines that an earlier guest left in the cart."
 	leftBehind  exception = "What a guest enters without opening a checkout passes to the next guest who enters an email."
 	anonymous   exception = "A guest who gave no email is not found."
 	login       exception = "A login gives the customer the guest cart and its checkouts."
 	openOptions exception = "Any other checkout keeps its options"
-	sameAddress exception = "So an uncertain checkout without a payment attempt is erased with her if one of her own checkouts on that cart has the same address."
+	sameAddress exception = "So an uncertain checkout without a payment attempt is erased with the guest if one of the guest's own checkouts on that cart has the same address."
 )
 
 var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions, sameAddress}
 
 func TestExceptionsAreInTheManual(t *testing.T) {
-	pages := testutil.ReadFile(t, "docs/api.md") + testutil.ReadFile(t, "docs/back-office.md")
-	manual := strings.Join(strings.Fields(pages), " ")
+	manual := strings.Join(strings.Fields(testutil.ReadFile(t, "docs/reference/privacy.md")), " ")
 	for _, e := range exceptions {
 		if !strings.Contains(manual, string(e)) {
 			t.Errorf("the manual does not say: %s", e)
