@@ -22,7 +22,7 @@ func TestFirstShop(t *testing.T) {
 	if err := exec.Command(debianPython, "-c", "import django, jwt").Run(); err != nil {
 		testutil.Missing(t, "python3-django and python3-jwt are not installed")
 	}
-	p := newProject(t, debianPython)
+	p := newProject(t, debianPython, firstShopGuide)
 	p.start()
 	_, page := submit(t, http.DefaultClient, p.url, nil)
 	for _, want := range []string{`src="` + p.node.API + `/cartd.js"`, `name="cartd-jwt" content=""`, "<cartd-cart pay "} {
@@ -53,6 +53,7 @@ func TestFirstShop(t *testing.T) {
 		t.Errorf("got the orders %+v, want those of the guest and the customer", orders)
 	}
 	p.followThrough("cartd check")
+	p.wantAllFollowed()
 }
 
 func (s shopper) pressAtBank(page, button string) {

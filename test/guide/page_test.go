@@ -1,17 +1,21 @@
-// Package guide tests docs/first-shop.md and examples/stripe. The release tier builds the page's Django project from its
-// code blocks, and buys from it.
+// Package guide tests docs/first-shop.md, docs/stripe.md and examples/stripe. The release tier builds the pages' Django
+// project from their code blocks, and buys from it.
 package guide
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 
 	"cartd/internal/testutil"
 )
 
-const pagePath = "docs/first-shop.md"
+const (
+	firstShopGuide = "docs/first-shop.md"
+	stripeGuide    = "docs/stripe.md"
+)
 
-// A block is a code block of the page.
+// A block is a code block of a page.
 type block struct {
 	file string // the file to save it as; empty for commands
 	text string
@@ -22,14 +26,14 @@ var (
 	fileName = regexp.MustCompile(`\A\{?# (\S+\.(?:py|html))\b`)
 )
 
-func readBlocks(t *testing.T) (blocks []block) {
+func readBlocks(t *testing.T, page string) (blocks []block) {
 	t.Helper()
-	for _, match := range fenced.FindAllStringSubmatch(testutil.ReadFile(t, pagePath), -1) {
+	for _, match := range fenced.FindAllStringSubmatch(testutil.ReadFile(t, page), -1) {
 		b := block{text: match[2]}
 		if match[1] != "sh" {
 			name := fileName.FindStringSubmatch(b.text)
 			if name == nil {
-				t.Fatalf("%s: the first line of this block names no file:\n%s", pagePath, b.text)
+				t.Fatalf("%s: the first line of this block names no file:\n%s", page, b.text)
 			}
 			b.file = name[1]
 		}
@@ -39,11 +43,12 @@ func readBlocks(t *testing.T) (blocks []block) {
 }
 
 func TestPageShowsTheStripeExample(t *testing.T) {
-	const example = "examples/stripe/payments.py"
-	for _, b := range readBlocks(t) {
-		if b.file == "shop/payments.py" && b.text == testutil.ReadFile(t, example) {
-			return
+	blocks := readBlocks(t, stripeGuide)
+	for _, name := range []string{"payments.py", "stripe_webhook.py"} {
+		example := "examples/stripe/" + name
+		want := block{file: "shop/" + name, text: testutil.ReadFile(t, example)}
+		if !slices.Contains(blocks, want) {
+			t.Errorf("no block of %s equals %s; copy the file into the page", stripeGuide, example)
 		}
 	}
-	t.Errorf("no block of %s equals %s; copy the file into the page", pagePath, example)
 }

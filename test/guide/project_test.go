@@ -23,26 +23,28 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// A project is the folder and the shell of a reader who follows the page.
+// A project is the folder and the shell of a reader who follows the pages.
 type project struct {
 	t      *testing.T
 	dir    string
 	url    string // of Django
 	node   *harness.Process
-	blocks []block // those that have not been followed yet, with this project's addresses
+	blocks []block // those that have not been followed yet, with this project's addresses and secrets
 
 	commands io.Writer
 	results  *os.File // the shell writes a line for each block: "ok", or the command that failed
 }
 
-// newProject starts a shell in an empty folder. python has Django and the other libraries.
-func newProject(t *testing.T, python string) *project {
+// newProject starts a shell in an empty folder, to follow pages in order. python has Django and the other libraries.
+func newProject(t *testing.T, python string, pages ...string) *project {
 	t.Helper()
 	shop, node := harness.FreeAddress(t), harness.FreeAddress(t)
 	p := &project{t: t, dir: t.TempDir(), url: "http://" + shop, node: &harness.Process{T: t, API: "http://" + node}}
-	addresses := strings.NewReplacer("127.0.0.1:8000", shop, "127.0.0.1:8080", node)
-	for _, b := range readBlocks(t) {
-		p.blocks = append(p.blocks, block{b.file, addresses.Replace(b.text)})
+	values := strings.NewReplacer("127.0.0.1:8000", shop, "127.0.0.1:8080", node, "sk_test_…", stripeKey, "whsec_…", stripeWebhookSecret)
+	for _, page := range pages {
+		for _, b := range readBlocks(t, page) {
+			p.blocks = append(p.blocks, block{b.file, values.Replace(b.text)})
+		}
 	}
 
 	cartd, _ := harness.Build(t)
@@ -117,11 +119,12 @@ func (p *project) read(name string) string {
 }
 
 // followThrough follows the next blocks, up to and including the one that contains text.
-func (p *project) followThrough(text string) (last block) {
+func (p *project) followThrough(text string) {
 	p.t.Helper()
+	var last block
 	for !strings.Contains(last.text, text) {
 		if len(p.blocks) == 0 {
-			p.t.Fatalf("%s has no further block with %q", pagePath, text)
+			p.t.Fatalf("no further block contains %q", text)
 		}
 		last, p.blocks = p.blocks[0], p.blocks[1:]
 		if last.file == "" {
@@ -130,19 +133,27 @@ func (p *project) followThrough(text string) (last block) {
 			p.write(last.file, last.text)
 		}
 	}
-	return last
 }
 
-// start follows the page until both servers run. It returns the command that started Django.
-func (p *project) start() (runserver string) {
+// wantAllFollowed requires that no block is left.
+func (p *project) wantAllFollowed() {
 	p.t.Helper()
-	b := p.followThrough("runserver")
-	p.awaitServers()
-	return regexp.MustCompile(`(?m)^.* runserver .*`).FindString(b.text)
+	if len(p.blocks) > 0 {
+		p.t.Errorf("no test follows these blocks: %v", p.blocks)
+	}
 }
 
-func (p *project) awaitServers() {
+// stop follows the next blocks until Django has stopped.
+func (p *project) stop() {
 	p.t.Helper()
+	p.followThrough("kill $django_pid")
+	harness.Await(p.t, "Django has stopped", func() bool { return !responds(p.url) })
+}
+
+// start follows the next blocks until both servers run.
+func (p *project) start() {
+	p.t.Helper()
+	p.followThrough("runserver")
 	for _, url := range []string{p.url, p.node.API + "/readyz"} {
 		harness.Await(p.t, url+" responds", func() bool { return responds(url) })
 	}

@@ -21,18 +21,25 @@ const stripeWebhookSecret = "whsec_fake"
 
 var paid = session{status: "complete", intent: "succeeded"}
 
-// stripeShop is the page's project after its last step, with the webhook of examples/stripe.
+// stripeShop is the project of docs/stripe.md.
 type stripeShop struct {
 	*project
 	stripe *fakeStripe
 }
 
-// TestStripe runs the example with Stripe's own library and a recent Django.
+// TestStripe follows both pages, with Stripe's own library and a recent Django.
 func TestStripe(t *testing.T) {
-	s := stripeShop{newProject(t, testutil.PinnedTool(t, "python3")), startFakeStripe(t)}
-	s.switchToStripe(s.start())
-
+	s := stripeShop{newProject(t, testutil.PinnedTool(t, "python3"), firstShopGuide, stripeGuide), startFakeStripe(t)}
+	s.start()
+	s.stop()
+	s.useFake()
+	s.start()
 	s.wantPurchase()
+
+	// The page's last step adds Stripe's webhook.
+	s.stop()
+	s.start()
+	s.wantAllFollowed()
 	s.wantOrderFromWebhook()
 	s.wantRefund()
 	s.wantAmounts()
@@ -44,25 +51,10 @@ func TestStripe(t *testing.T) {
 	s.run("(set -a; . cartd-setup/etc/cartd.env; cartd check)")
 }
 
-func (s stripeShop) switchToStripe(runserver string) {
-	s.followThrough("# shop/payments.py")
-	if len(s.blocks) > 0 {
-		s.t.Errorf("no test follows these blocks: %v", s.blocks)
-	}
-	s.run("kill %bash")
-	harness.Await(s.t, "Django has stopped", func() bool { return !responds(s.url) })
-
-	s.write("shop/stripe_webhook.py", testutil.ReadFile(s.t, "examples/stripe/stripe_webhook.py"))
-	s.write("mysite/urls.py", strings.Replace(s.read("mysite/urls.py"), "shop.bank", "shop.payments", 1))
-	for name, addition := range map[string]string{
-		"mysite/urls.py":          `urlpatterns += [path("", include("shop.stripe_webhook"))]`,
-		"mysite/settings.py":      fmt.Sprintf("import stripe\nstripe.api_base = %q", s.stripe.url),
-		"cartd-setup/backend.env": "STRIPE_SECRET_KEY=" + stripeKey + "\nSTRIPE_WEBHOOK_SECRET=" + stripeWebhookSecret,
-	} {
-		s.write(name, s.read(name)+addition+"\n")
-	}
-	s.run(runserver)
-	s.awaitServers()
+// useFake makes Stripe's library send its requests to the fake.
+func (s stripeShop) useFake() {
+	const settings = "mysite/settings.py"
+	s.write(settings, s.read(settings)+fmt.Sprintf("import stripe\nstripe.api_base = %q\n", s.stripe.url))
 }
 
 func (s stripeShop) wantPurchase() {
