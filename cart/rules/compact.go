@@ -12,6 +12,14 @@ import (
 // Each login leaves replicas, origins, checkpoints and activity records in a customer's cart. Compaction drops the old
 // ones, with [crdt.Event.Compact]. It would ignore an old write that arrived afterwards, so it takes two steps, each
 // at a node that has the writes of all regions. The first proposes a cutoff, and the second enacts it after a wait.
+// Only a write that was missing at both steps is ignored.
+//
+// An old backup, region or device cannot bring back a removed line, because the line's replica counts as seen. A
+// concurrent write survives, because its replica is newer than the cutoff. So do the units of a very old guest cart,
+// whose replicas are dated at the login. Replicas that a line still refers to stay listed.
+//
+// Before each step, the checkouts of the old guest carts get the customer's id, so that export and erasure still find
+// them. If that is not possible, as for a merged customer's checkouts, the cart keeps that guest cart's id.
 
 const (
 	// cutoffAge is how many days before its proposal a cutoff lies. It exceeds the time for which a merged guest cart is

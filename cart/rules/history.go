@@ -14,6 +14,10 @@ import (
 // relies on the registers of the line that its author saw. A cart is therefore pruned only by a node that has the writes
 // of all regions, and after a pause in which an add that was concurrent with the last removal has arrived. Only a cart
 // that is running out of room does not wait for the pause.
+//
+// An old backup, region or device cannot bring back a dropped line: the version vector still cancels its units, and the
+// horizon its registers. A concurrent add keeps its units, but may move to the top of the cart. A login keeps the
+// registers of an older guest line, because the merge dates them at the line's floor.
 
 const (
 	// keepRemoved is how long after its last add or change a removed line is kept, so that a device that was offline
