@@ -14,14 +14,19 @@ import (
 
 func TestHandbookPostgreSQL(t *testing.T) {
 	const replication = "Logical replication"
-	followPage(t, readPage(t, "postgresql.md"),
+	followPage(t, readPage(t, "postgresql.md", "reference/database.md"),
+		handbook.Scenario{Name: "new database", Run: createDatabase, Sections: []string{"Create the database"}},
 		handbook.Scenario{Name: "privileges", Run: grantPrivileges, Sections: []string{"Privileges", "Tables and views"}},
-		handbook.Scenario{Name: "open tables", Run: findOpenTables, Sections: []string{"Checking who can use the tables"}},
 		handbook.Scenario{Name: "subscriber", Run: upgradeSubscriberFirst, Sections: []string{replication}},
 		handbook.Scenario{Name: "stopped subscriber", Run: repairStoppedSubscriber, Sections: []string{replication}},
 		handbook.Scenario{Name: "subscriber with duplicates", Run: repairDuplicateVersions, Sections: []string{replication}},
 		handbook.Scenario{Name: "subscriber without a ledger", Run: upgradeSubscriberWithoutLedger, Sections: []string{replication}},
 	)
+}
+
+func TestHandbookUpgrading(t *testing.T) {
+	followPage(t, readPage(t, "upgrading.md"),
+		handbook.Scenario{Name: "open tables", Run: findOpenTables, Sections: []string{"Checking who can use the tables"}})
 }
 
 // migrateWith runs cartd migrate of an earlier release.
@@ -30,12 +35,37 @@ func migrateWith(t *testing.T, o *handbook.Operator, release released.Release, u
 	o.Start(fmt.Sprintf("%q migrate --database-url %q", release.Program(t), url)).Succeeds()
 }
 
+// freeRoleName renames the server's superuser, because the page calls the nodes' role cartd too. It returns the URL of another
+// superuser.
+func freeRoleName(t *testing.T, url string) (owner string) {
+	t.Helper()
+	harness.NoError(t, pgtest.Exec(url, "CREATE ROLE owner LOGIN SUPERUSER"))
+	owner = strings.Replace(url, "cartd@", "owner@", 1)
+	harness.NoError(t, pgtest.Exec(owner, "ALTER ROLE cartd RENAME TO bootstrap"))
+	return owner
+}
+
+// createDatabase checks that the role of the page can migrate its database and sell without any grant.
+func createDatabase(t *testing.T, o *handbook.Operator) {
+	server := pgtest.Start(t)
+	o.Set("CARTD_DATABASE_URL", freeRoleName(t, server.URL))
+	section := o.Section("Create the database")
+	section.Run("CREATE ROLE")
+
+	url := strings.Replace(server.URL, "/postgres?", "/cartd?", 1)
+	o.Set("CARTD_DATABASE_URL", url)
+	section.Inline("cartd migrate").Succeeds()
+	if output := section.Inline("cartd migrate").Succeeds(); !strings.Contains(output, "up to date") {
+		t.Errorf("the first migration left something out:\n%s", output)
+	}
+	p := harness.StartOn(t, "--database-url", url)
+	p.SellAll(p.Create(1))
+}
+
 func grantPrivileges(t *testing.T, o *handbook.Operator) {
 	server := pgtest.Start(t)
-	// The page calls the nodes' role cartd, which is this server's superuser.
-	harness.NoError(t, pgtest.Exec(server.URL, "CREATE ROLE owner LOGIN SUPERUSER"))
-	owner := strings.Replace(server.URL, "cartd@", "owner@", 1)
-	harness.NoError(t, pgtest.Exec(owner, "ALTER ROLE cartd RENAME TO bootstrap; CREATE ROLE cartd LOGIN"))
+	owner := freeRoleName(t, server.URL)
+	harness.NoError(t, pgtest.Exec(owner, "CREATE ROLE cartd LOGIN"))
 	o.Set("CARTD_DATABASE_URL", owner)
 	privileges := o.Section("Privileges")
 	privileges.Inline("cartd migrate").Succeeds()

@@ -78,7 +78,7 @@ func TestManualListsEveryTableAndView(t *testing.T) {
 			wantFiles = append(wantFiles, a.Name)
 		}
 	}
-	manual := testutil.ReadFile(t, "docs", "postgresql.md")
+	manual := testutil.ReadFile(t, "docs", "reference", "database.md")
 	wantRows(t, manual, "## Tables and views", want)
 	wantRows(t, manual, "## Additions to the schema", wantFiles)
 }
@@ -92,9 +92,9 @@ func wantRows(t *testing.T, manual, heading string, want []string) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
-		t.Errorf("%q in docs/postgresql.md lists\n%v, want\n%v", heading, got, want)
+		t.Errorf("%q in docs/reference/database.md lists\n%v, want\n%v", heading, got, want)
 	}
 	if regexp.MustCompile(`\| *\|`).MatchString(section) {
-		t.Errorf("%q in docs/postgresql.md has an empty cell", heading)
+		t.Errorf("%q in docs/reference/database.md has an empty cell", heading)
 	}
 }
