@@ -127,9 +127,10 @@ func TestChartAlerts(t *testing.T) {
 // TestValuesInManual checks that the chart and cartd know every name in each block of values in the manual.
 func TestValuesInManual(t *testing.T) {
 	t.Parallel()
-	blocks := strings.Split(testutil.ReadFile(t, "docs", "kubernetes.md"), "```yaml\n")[1:]
+	manual := testutil.ReadFile(t, "docs", "kubernetes.md") + testutil.ReadFile(t, "docs", "reference", "deployment.md")
+	blocks := strings.Split(manual, "```yaml\n")[1:]
 	if len(blocks) == 0 {
-		t.Fatal("the page has no values")
+		t.Fatal("the manual has no values")
 	}
 	for _, block := range blocks {
 		values, _, _ := strings.Cut(block, "```")

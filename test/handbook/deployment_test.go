@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,18 +22,18 @@ import (
 )
 
 func TestHandbookDeployment(t *testing.T) {
-	followPage(t, readPage(t, "deployment.md"),
+	followPage(t, readPage(t, "deployment.md", "platforms.md", "regions.md", "reference/deployment.md"),
 		handbook.Scenario{Name: "settings", Run: checkSettings},
-		handbook.Scenario{Name: "one node", Sections: []string{"One node"}, Run: deployOneNode},
-		handbook.Scenario{Name: "region", Sections: []string{"A region"}, Run: deployRegion})
+		handbook.Scenario{Name: "platform", Run: checkPlatformSettings},
+		handbook.Scenario{Name: "one node", Sections: []string{"A bare node"}, Run: deployOneNode})
 }
 
 // createsGroup is the option with which rsync creates the group cartd, which a fresh installation lacks.
 const createsGroup = "systemd-sysusers && rsync"
 
-// TestRegionTakesTenCommands counts the commands of the section, and those in a loop once for each node.
-func TestRegionTakesTenCommands(t *testing.T) {
-	_, section, _ := strings.Cut(testutil.ReadFile(t, "docs/deployment.md"), "\n## A region\n")
+// TestClusterTakesTenCommands counts the commands of the section, and those in a loop once for each node.
+func TestClusterTakesTenCommands(t *testing.T) {
+	_, section, _ := strings.Cut(testutil.ReadFile(t, "docs/cluster.md"), "\n## Start the nodes\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	count, times := 0, 1
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
@@ -59,7 +60,7 @@ func TestRegionTakesTenCommands(t *testing.T) {
 // them.
 func checkSettings(_ *testing.T, o *handbook.Operator) {
 	o.Start("umask 077; cartd keygen > cluster.keys; cartd keygen > customer.key").Succeeds()
-	for _, section := range []string{"A region", "Several regions"} {
+	for _, section := range []string{"The settings of a cluster", "Add a region"} {
 		for setting := range strings.FieldsSeq(o.Section(section).Block("CARTD_")) {
 			name, value, _ := strings.Cut(setting, "=")
 			o.Set(name, strings.TrimPrefix(value, "/etc/cartd/"))
@@ -68,12 +69,33 @@ func checkSettings(_ *testing.T, o *handbook.Operator) {
 	}
 }
 
+// checkPlatformSettings checks the variables of the platform page, with the secrets from the files that its table names.
+func checkPlatformSettings(t *testing.T, o *handbook.Operator) {
+	section := o.Section("Deploy the node")
+	section.Inline("cartd init").Succeeds()
+	secrets := regexp.MustCompile("\\| `(CARTD_\\w+)` \\| `(etc/.+)` \\|").FindAllStringSubmatch(testutil.ReadFile(t, "docs/platforms.md"), -1)
+	if len(secrets) == 0 {
+		t.Fatal("the page lists no secrets")
+	}
+	for _, row := range secrets {
+		o.Set(row[1], o.Start("cat cartd-setup/"+row[2]).Succeeds())
+	}
+	for setting := range strings.FieldsSeq(section.Block("CARTD_")) {
+		name, value, _ := strings.Cut(setting, "=")
+		o.Set(name, value)
+	}
+	o.Set("PORT", "8000")
+	o.Set("DATABASE_URL", "postgres://cartd@127.0.0.1/cartd")
+	o.Start("cartd check --offline").Succeeds()
+}
+
 // fleet simulates machines that have the package. Each is a directory, which stands for its /etc/cartd, and a loopback
 // address, which stands for its address on the page. Nodes use their default ports there.
 type fleet struct {
 	t       *testing.T
 	o       *handbook.Operator
 	network string // replaces "10.0.0."
+	shop    string // replaces the shop's address, once the back end runs
 }
 
 func newFleet(t *testing.T, o *handbook.Operator) *fleet {
@@ -82,15 +104,27 @@ func newFleet(t *testing.T, o *handbook.Operator) *fleet {
 		t.Skip("needs several loopback addresses")
 	}
 	o.Start("cp " + testutil.Path("examples", "products.csv") + " .").Succeeds()
-	return &fleet{t, o, fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))}
+	return &fleet{t: t, o: o, network: fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))}
 }
 
 func (f *fleet) address(host string) string { return strings.Replace(host, "10.0.0.", f.network, 1) }
 
+// startBackEnd serves the shop's endpoints, unless they run already. It needs the secrets that cartd init writes.
+func (f *fleet) startBackEnd() {
+	if f.shop != "" {
+		return
+	}
+	handler, _ := newBackEnd(f.t, f.o)
+	server := httptest.NewServer(handler)
+	f.t.Cleanup(server.Close)
+	f.shop = server.URL
+}
+
 // install copies files, or the files in directories, to a machine.
 func (f *fleet) install(host string, sources []string) error {
+	f.startBackEnd()
 	dir := f.o.Host(host)
-	local := strings.NewReplacer("/etc/cartd", dir, "10.0.0.", f.network)
+	local := strings.NewReplacer("/etc/cartd", dir, "10.0.0.", f.network, "https://shop.example", f.shop)
 	for _, source := range sources {
 		if strings.HasSuffix(source, "/") {
 			source += "*"
@@ -130,8 +164,9 @@ func (f *fleet) node(host string) *harness.Process {
 	return &harness.Process{T: f.t, API: "http://" + f.address(host) + ":8080"}
 }
 
-// sell lets a shopper order at one machine, and the back end complete the checkout at another.
-func (f *fleet) sell(shopperAt, backEndAt string) {
+// sell lets a shopper order at one machine, and the back end complete the checkout at another. The total must include
+// the given shipping.
+func (f *fleet) sell(shopperAt, backEndAt string, shipping int64) {
 	t := f.t
 	backEnd := "Bearer " + f.o.Start(`. cartd-setup/backend.env; printf %s "$CARTD_API_KEY"`).Succeeds()
 	created := harness.Expect(t, http.StatusCreated, f.node(shopperAt), http.MethodPost, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}`)
@@ -143,7 +178,8 @@ func (f *fleet) sell(shopperAt, backEndAt string) {
 		t.Fatalf("want two mugs at the price of the products file, got %s", created.Body)
 	}
 	purchase := harness.PurchaseOf(created)
-	opened := harness.Expect(t, http.StatusCreated, f.node(shopperAt), http.MethodPost, purchase.Path()+"/checkout", "", append(purchase.Opening, "Cart-Token", cart.Token)...)
+	total := harness.ExpectedTotal(2800 + shipping)
+	opened := harness.Expect(t, http.StatusCreated, f.node(shopperAt), http.MethodPost, purchase.Path()+"/checkout", total, append(purchase.Opening, "Cart-Token", cart.Token)...)
 	harness.Expect(t, http.StatusOK, f.node(backEndAt), http.MethodPost, harness.CompletionPath(opened.Cart.ID), "{}", "Authorization", backEnd)
 }
 
@@ -166,11 +202,11 @@ func deployOneNode(t *testing.T, o *handbook.Operator) {
 		}
 		return nil
 	})
-	o.Section("One node").Run("cartd init")
-	f.sell(host, host)
+	o.Section("A bare node").Run("cartd init")
+	f.sell(host, host, 0)
 }
 
-func deployRegion(t *testing.T, o *handbook.Operator) {
+func deployCluster(t *testing.T, o *handbook.Operator) {
 	f := newFleet(t, o)
 	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
 	o.StandIn("rsync", func(args ...string) error {
@@ -195,9 +231,9 @@ func deployRegion(t *testing.T, o *handbook.Operator) {
 		}
 		return nil
 	})
-	section := o.Section("A region")
+	section := o.Section("Start the nodes")
 	section.Run("cartd init")
-	f.sell("10.0.0.8", "10.0.0.9")
+	f.sell("10.0.0.8", "10.0.0.9", harness.ShopShipping)
 	defer func() { t.Log(status) }()
 	harness.Await(t, "the status is ok and has three nodes", func() bool {
 		_, code := section.Start("cartd status").Wait()

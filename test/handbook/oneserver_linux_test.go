@@ -1,7 +1,6 @@
 package handbook
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"testing"
 
 	"cartd/api/client"
-	"cartd/api/shop"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
@@ -37,13 +35,33 @@ func TestHandbookOneServer(t *testing.T) {
 	scenarios := []handbook.Scenario{
 		{Name: "caddy", Sections: append([]string{"With Caddy"}, common...), Run: oneServerWith(serveWithCaddy)},
 		{Name: "nginx", Sections: append([]string{"With nginx"}, common...), Run: oneServerWith(serveWithNginx)},
-		{Name: "haproxy", Run: regionWithHAProxy},
 	}
 	page := readPage(t, "one-server.md")
 	page.Covered(t, scenarios...)
 	kept := regexp.MustCompile(`KEEP_BACKUPS=(\d+)`).FindStringSubmatch(testutil.ReadFile(t, "deploy/package/cartd-backup.service"))[1]
 	page.Says(t, "Back up", "newest "+kept)
 	readPage(t, "backup.md").Says(t, "Backing up a data directory", "newest "+kept)
+	followIsolated(t, page, scenarios...)
+}
+
+func TestHandbookCluster(t *testing.T) {
+	t.Parallel()
+	nodes := handbook.Scenario{Name: "nodes", Sections: []string{"Start the nodes"}, Run: deployCluster}
+	proxy := handbook.Scenario{Name: "haproxy", Sections: []string{"Serve HTTPS with HAProxy"}, Run: clusterWithHAProxy}
+	page := readPage(t, "cluster.md")
+	page.Covered(t, nodes, proxy)
+	t.Run(nodes.Name, func(t *testing.T) {
+		testutil.SkipUnlessRelease(t)
+		t.Parallel()
+		harness.Build(t)
+		page.Follow(t, nodes, harness.Dir())
+	})
+	followIsolated(t, page, proxy)
+}
+
+// followIsolated runs each scenario in namespaces of its own, in the release tier.
+func followIsolated(t *testing.T, page *handbook.Page, scenarios ...handbook.Scenario) {
+	t.Helper()
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			testutil.SkipUnlessRelease(t)
@@ -64,7 +82,7 @@ func oneServerWith(serveHTTPS func(*machine)) func(*testing.T, *handbook.Operato
 	return func(t *testing.T, o *handbook.Operator) {
 		m := newMachine(t, o)
 		m.write(filepath.Join(o.Dir, "products.csv"), limitedProducts)
-		wantPrintedStepsOnPage(t, o.Section("Start the node").Run("cartd init"))
+		wantPrintedStepsOnPage(t, "docs/one-server.md", o.Section("Start the node").Run("cartd init"))
 		serveHTTPS(m)
 		orders := startBackEnd(t, o)
 		o.Section("Connect your back end").Run("cartd check")
@@ -109,14 +127,14 @@ func oneServerWith(serveHTTPS func(*machine)) func(*testing.T, *handbook.Operato
 // printedCommand matches a command in the output of cartd init that needs root.
 var printedCommand = regexp.MustCompile(`(?m)^  (sudo .*)$`)
 
-func wantPrintedStepsOnPage(t *testing.T, output string) {
+func wantPrintedStepsOnPage(t *testing.T, page, output string) {
 	t.Helper()
 	commands := printedCommand.FindAllStringSubmatch(output, -1)
 	if len(commands) == 0 {
 		t.Errorf("cartd init printed no steps:\n%s", output)
 	}
 	for _, command := range commands {
-		if !strings.Contains(testutil.ReadFile(t, "docs/one-server.md"), "\n"+command[1]+"\n") {
+		if !strings.Contains(testutil.ReadFile(t, page), "\n"+command[1]+"\n") {
 			t.Errorf("cartd init prints a step that the page lacks: %s", command[1])
 		}
 	}
@@ -173,30 +191,13 @@ func serveWithNginx(m *machine) {
 	m.o.Section("With nginx").Run("nginx.conf")
 }
 
-// startBackEnd serves the shop's endpoints with the secret in backend.env. It returns the paid orders by their order id.
-func startBackEnd(t *testing.T, o *handbook.Operator) (orders *sync.Map) {
+// startBackEnd serves the shop's endpoints behind the machine's proxy. It returns the paid orders by their order id.
+func startBackEnd(t *testing.T, o *handbook.Operator) *sync.Map {
 	t.Helper()
-	endpoints, err := shop.NewEndpoints(backEndVariable(o, "CARTD_WEBHOOK_SECRET"))
-	harness.NoError(t, err)
-	orders = new(sync.Map)
-	mux := http.NewServeMux()
-	mux.Handle("/cartd/quote", endpoints.Quote(func(context.Context, shop.QuoteRequest) (shop.QuoteResponse, error) {
-		return shop.QuoteResponse{Adjustments: []shop.Adjustment{{Type: shop.Shipping, Label: "Standard", Amount: harness.ShopShipping}}}, nil
-	}))
-	mux.Handle("/cartd/payment", endpoints.Payment(func(context.Context, shop.PaymentRequest) (shop.PaymentResponse, error) {
-		return shop.PaymentResponse{State: shop.PaymentFailed}, nil
-	}))
-	mux.Handle("/cartd/webhook", endpoints.Webhook(shop.Webhooks{
-		CheckoutCompleted: func(_ context.Context, e shop.Event[client.Checkout]) error {
-			if e.Data.OrderID != nil {
-				orders.Store(*e.Data.OrderID, e.Data)
-			}
-			return nil
-		},
-	}))
+	handler, orders := newBackEnd(t, o)
 	listener, err := net.Listen("tcp", backEndAddress)
 	harness.NoError(t, err)
-	server := &http.Server{Handler: mux}
+	server := &http.Server{Handler: handler}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(listener) }) // it ends with ErrServerClosed
 	t.Cleanup(func() {
@@ -206,12 +207,8 @@ func startBackEnd(t *testing.T, o *handbook.Operator) (orders *sync.Map) {
 	return orders
 }
 
-func backEndVariable(o *handbook.Operator, name string) string {
-	return o.Start(`. cartd-setup/backend.env; printf %s "$` + name + `"`).Succeeds()
-}
-
-// regionWithHAProxy installs a region of one node, and runs the steps that cartd init prints for its proxy.
-func regionWithHAProxy(t *testing.T, o *handbook.Operator) {
+// clusterWithHAProxy installs a cluster of one node, and puts the proxy that cartd init writes in front of it.
+func clusterWithHAProxy(t *testing.T, o *handbook.Operator) {
 	m := newMachine(t, o)
 	m.write(filepath.Join(o.Dir, "products.csv"), limitedProducts)
 	database := pgtest.Start(t)
@@ -222,10 +219,12 @@ func regionWithHAProxy(t *testing.T, o *handbook.Operator) {
 install -g cartd -m 640 -t /etc/cartd products.csv cartd-setup/etc/* cartd-setup/127.0.0.7/*
 systemctl enable --now cartd`).Succeeds()
 	certificate, key := m.authority.issue(t, cartsHost)
-	m.write(regexp.MustCompile(`/etc/haproxy/\S+\.pem`).FindString(steps), certificate+key)
-	for _, command := range printedCommand.FindAllStringSubmatch(steps, -1) {
-		o.Start(command[1]).Succeeds()
-	}
+	pemFile := regexp.MustCompile(`/etc/haproxy/\S+\.pem`).FindString(steps)
+	m.write(pemFile, certificate+key)
+	wantPrintedStepsOnPage(t, "docs/cluster.md", steps)
+	section := o.Section("Serve HTTPS with HAProxy")
+	section.Says(pemFile)
+	section.Run("haproxy.cfg")
 	s := newStorefront(m)
 	s.wantSeparateLimits()
 	s.wantLiveStream()

@@ -11,12 +11,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The proxy rule of the deployment page sends a shopper's requests to one installation, and never to another.
+// The proxy rule of the deployment reference sends a shopper's requests to one installation, and never to another.
 func TestDataResidencyRule(t *testing.T) {
 	t.Parallel()
 	harness.NeedNginx(t)
 	eu, us := harness.Start(t, t.TempDir()), harness.Start(t, t.TempDir())
-	_, rule, _ := strings.Cut(testutil.ReadFile(t, "docs", "deployment.md"), "```nginx\n")
+	_, rule, _ := strings.Cut(testutil.ReadFile(t, "docs", "reference", "deployment.md"), "```nginx\n")
 	rule, _, _ = strings.Cut(rule, "```")
 	rule = strings.NewReplacer("http://10.1.0.7:8080", eu.API, "http://10.2.0.7:8080", us.API).Replace(rule)
 	proxy := harness.StartBalancer(t, []string{eu.API})
