@@ -83,10 +83,15 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 	if err == nil {
 		err = s.findUndelivered(ctx, &data)
 	}
+	var later []string
+	if err == nil {
+		later, err = s.laterIDs(ctx, customer)
+	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
+	reportLaterIDs(w, later)
 	noteAffected(w, data.carts, data.checkouts)
 	b := appendString([]byte(`{"customer_id":`), customer)
 	writeJSON(w, r, http.StatusOK, append(s.appendExported(b, data), '}'))

@@ -278,3 +278,50 @@ func TestMergedIDOfASecondPerson(t *testing.T) {
 	m.do("DELETE", "/v1/customers/kiosk", "", m.admin...).want(204) // only one person has the id now
 	m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("bob@")
 }
+
+func (a response) wantMergedInto(ids string) response {
+	a.t.Helper()
+	if got := a.header.Get("Cart-Merged-Into"); got != ids {
+		a.t.Errorf("got Cart-Merged-Into %q, want %q", got, ids)
+	}
+	return a
+}
+
+func TestErasureOfAMergedIDNamesTheLaterIDs(t *testing.T) {
+	for name, reopen := range map[string]func(*testing.T, *fullShop){
+		"with a ledger":    func(*testing.T, *fullShop) {},
+		"without a ledger": func(_ *testing.T, m *fullShop) { m.shop = m.with(func(o *Options) { o.Checkouts = nil }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := openFullShop(t)
+			reopen(t, m)
+			const newest, escaped = "auth0|ada, b", "auth0%7Cada%2C%20b"
+			m.do("PATCH", m.cartOf("old"), `{"email":"ada@shop.example"}`, as("old")...).want(200)
+			m.link("old", "middle").want(200)
+			m.link("middle", escaped).want(200)
+
+			m.export("old").wantMergedInto("middle, "+escaped).wantOmits("middle", "auth0") // the person gets the body
+			m.export("stranger").wantMergedInto("")
+			m.do("DELETE", "/v1/customers/old", "", m.admin...).want(204).wantMergedInto("middle, " + escaped)
+			m.do("GET", myCart, "", as(newest)...).want(200).wantContains("ada@")
+
+			m.export(escaped).wantMergedInto("")
+			m.do("DELETE", "/v1/customers/"+escaped, "", m.admin...).want(204).wantMergedInto("")
+			m.export("middle").wantMergedInto("").wantOmits("ada@")
+			m.export(escaped).wantOmits("ada@")
+		})
+	}
+}
+
+func TestLaterIDsWithoutCarts(t *testing.T) {
+	m := openFullShop(t)
+	m.link("first", "second").want(200)
+	m.export("first").wantMergedInto("second")
+	m.link("second", "first").want(200) // a cycle
+	m.export("first").wantMergedInto("second")
+
+	long := strings.Repeat("%7C", rules.MaxCustomer)
+	m.link("kiosk", long).want(200)
+	m.link(strings.Repeat("|", rules.MaxCustomer), "last").want(200)
+	m.export("kiosk").wantMergedInto(long + ", ...")
+}

@@ -27,10 +27,14 @@ const (
 // EraseCustomer permanently erases a customer's carts and personal data.
 func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	q, err := s.customerErasure(r, customer)
+	ctx, cancel := s.officeDeadline(r)
+	defer cancel()
+	var later []string
+	if err == nil {
+		later, err = s.laterIDs(ctx, customer)
+	}
 	var result privacy.Erasure
 	if err == nil {
-		ctx, cancel := s.officeDeadline(r)
-		defer cancel()
 		result, err = s.eraseCustomer(ctx, q)
 		noteErased(w, result.Affected)
 	}
@@ -38,6 +42,7 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 		s.fail(w, r, err)
 		return
 	}
+	reportLaterIDs(w, later)
 	reportErasure(w, !result.Affected.Empty(), result)
 	w.Header()["Cart-Durability"] = durabilityHeader(r, result.Reached)
 	w.WriteHeader(http.StatusNoContent)

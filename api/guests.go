@@ -19,19 +19,24 @@ const (
 // region that catches up meanwhile may do so too late. The names come from other nodes, so they are percent-encoded, which
 // changes no name that --region accepts.
 func reportUnsearched(w http.ResponseWriter, regions []string) {
+	setEscapedList(w, unsearchedHeader, regions, maxUnsearchedBytes)
+}
+
+// setEscapedList sets a header to the percent-encoded values, unless there are none. After maxBytes, the list ends with "...".
+func setEscapedList(w http.ResponseWriter, header string, values []string, maxBytes int) {
 	var names []string
 	size := 0
-	for _, region := range regions {
-		name := url.PathEscape(region)
+	for _, value := range values {
+		name := url.PathEscape(value)
 		size += len(name) + len(", ")
-		if size > maxUnsearchedBytes {
+		if size > maxBytes {
 			names = append(names, "...")
 			break
 		}
 		names = append(names, name)
 	}
 	if len(names) > 0 {
-		w.Header().Set(unsearchedHeader, strings.Join(names, ", "))
+		w.Header().Set(header, strings.Join(names, ", "))
 	}
 }
 

@@ -163,3 +163,35 @@ func TestLedgerWithoutHoldsSellsNoLimitedProduct(t *testing.T) {
 	m.limit(1)
 	m.open(c).wantContains("cannot store holds").wantProblem(503, "checkout-unavailable", "")
 }
+
+// A sale cannot end the price of a product that the catalog lacks: it may be the regular price, and a line without a price
+// is left out of the subtotal. A shop makes such a price one-time with a hold, or by listing the product.
+func TestOneTimePrice(t *testing.T) {
+	const once = `{"holds":[{"key":"offer:17","quantity":1,"limit":1}]}`
+	for name, test := range map[string]struct {
+		catalog      map[string]int64
+		opening      string
+		left         int64 // the line's price after the sale
+		secondStatus int
+	}{
+		"unlisted":              {map[string]int64{"A": 100}, "", 5, 201},
+		"unlisted, with a hold": {map[string]int64{"A": 100}, once, 5, 409},
+		"listed":                {map[string]int64{"A": 100, "SAMPLE": 900}, "", 900, 201},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, c := openPricedShop(t)
+			m.sell(test.catalog)
+			m.editLine(c, "DELETE", "A", "", c.credentials...)
+			c.seen = m.add(c, `{"sku":"SAMPLE","unit_price":`+eur(5)+`}`, m.storefront...)
+			c.checkout = m.openWith(c, test.opening, m.storefront...).want(201).checkout().ID
+			m.pay(c).want(201)
+			m.editLine(c, "PATCH", "SAMPLE", `{"quantity":1}`, c.credentials...)
+			m.complete(c, "").want(200)
+
+			after := m.do("GET", c.path, "", c.credentials...)
+			wantSubtotal(t, after.cart().Subtotal, test.left)
+			c.seen = after.header.Get("Cart-Context")
+			m.openWith(c, test.opening, m.storefront...).want(test.secondStatus)
+		})
+	}
+}

@@ -1874,7 +1874,9 @@ type ClientInterface interface {
 	// `pricing-unavailable`.
 	//
 	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+	// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
+	// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
+	// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
 	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 	// is true of all lines.
@@ -2130,6 +2132,9 @@ type ClientInterface interface {
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
 	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+	//
+	// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
+	// `Cart-Merged-Into` names. To erase the person, erase that ID too.
 	//
 	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 	// again gets new, empty carts.
@@ -2432,7 +2437,9 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // `pricing-unavailable`.
 //
 // With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
+// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
+// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
 //
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 // is true of all lines.
@@ -2878,6 +2885,9 @@ func (c *Client) CompleteCheckout(ctx context.Context, checkoutID CheckoutID, bo
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 // metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
 // after it had been merged into another, the data whose owner is uncertain is left unchanged.
+//
+// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
+// `Cart-Merged-Into` names. To erase the person, erase that ID too.
 //
 // Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 // again gets new, empty carts.
@@ -4455,7 +4465,9 @@ type ClientWithResponsesInterface interface {
 	// `pricing-unavailable`.
 	//
 	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+	// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
+	// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
+	// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
 	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 	// is true of all lines.
@@ -4733,6 +4745,9 @@ type ClientWithResponsesInterface interface {
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
 	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+	//
+	// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
+	// `Cart-Merged-Into` names. To erase the person, erase that ID too.
 	//
 	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 	// again gets new, empty carts.
@@ -5609,7 +5624,9 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // `pricing-unavailable`.
 //
 // With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
+// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
+// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
 //
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 // is true of all lines.
@@ -6001,6 +6018,9 @@ func (c *ClientWithResponses) CompleteCheckoutWithResponse(ctx context.Context, 
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 // metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
 // after it had been merged into another, the data whose owner is uncertain is left unchanged.
+//
+// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
+// `Cart-Merged-Into` names. To erase the person, erase that ID too.
 //
 // Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
 // again gets new, empty carts.

@@ -19,6 +19,23 @@ func (p privacyService) RecordMerge(ctx context.Context, from, into string) (sav
 	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()})
 }
 
+func (p privacyService) MergeTargets(ctx context.Context, customer string) (targets []string, err error) {
+	defer p.s.counts.countOutcome(&err)
+	if err := p.s.flushMerges(ctx); err != nil {
+		return nil, err
+	}
+	err = p.s.callLedger(ctx, p.s.timeout, func(ctx context.Context) error {
+		merges, err := p.s.ledger.Merges(ctx, customer)
+		for _, m := range merges {
+			if m.From == customer {
+				targets = append(targets, m.Into)
+			}
+		}
+		return err
+	})
+	return targets, err
+}
+
 func (p privacyService) EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (privacy.Erasure, error) {
 	return p.s.eraseCustomer(ctx, CustomerErasure{Customer: customer, Options: options, Durability: want})
 }

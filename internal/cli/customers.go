@@ -29,7 +29,8 @@ func customersCommand(environ []string) *cobra.Command {
 			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
 			"it again.\n\n" +
 			"The command first lists data that may be another person's, which it leaves alone, and warns of paid orders whose\n" +
-			"webhook is undelivered. It does not ask for confirmation, so use --dry-run to see this before you erase.\n\n" + idHelp,
+			"webhook is undelivered. It does not ask for confirmation, so use --dry-run to see this before you erase.\n\n" +
+			"If the id was merged into another, the command names that id. Erase it too, because it has copies of the details.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, e.erase)
 	erase.Flags().BoolVar(&e.dryRun, "dry-run", false, "only show what would be erased")
@@ -54,9 +55,11 @@ func customerPath(id string) string { return "/v1/customers/" + url.PathEscape(i
 
 func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 	var export json.RawMessage
-	if err := c.get(cmd.Context(), customerPath(args[0]), &export); err != nil {
+	header, err := c.getWithHeader(cmd.Context(), customerPath(args[0]), &export)
+	if err != nil {
 		return err
 	}
+	warnOfLaterIDs(cmd.ErrOrStderr(), header)
 	var data api.CustomerExport
 	if json.Unmarshal(export, &data) == nil {
 		warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
@@ -79,32 +82,37 @@ func eraseCommand(environ []string, cmd *cobra.Command, do func(cmd *cobra.Comma
 type customerEraser struct{ dryRun bool }
 
 // preview shows what the erasure leaves alone or endangers. It asks no question, because a script may inherit a terminal. It
-// fails only in a dry run, because data that cannot be exported must still be erased.
-func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) error {
+// fails only in a dry run, because data that cannot be exported must still be erased. It returns the export's headers.
+func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) (http.Header, error) {
 	var data api.CustomerExport
-	err := c.get(cmd.Context(), customerPath(id), &data)
+	header, err := c.getWithHeader(cmd.Context(), customerPath(id), &data)
 	if err != nil && !e.dryRun {
 		fmt.Fprintln(cmd.ErrOrStderr(), "cannot check for undelivered orders:", err)
-		return nil
+		return http.Header{}, nil
 	}
 	if err == nil && e.dryRun {
 		err = printMatches(cmd.OutOrStdout(), &api.GuestExport{Carts: data.Carts, Checkouts: data.Checkouts})
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
 	warnOfUndelivered(cmd.ErrOrStderr(), data.UndeliveredCheckoutIDs)
-	return nil
+	warnOfLaterIDs(cmd.ErrOrStderr(), header)
+	return header, nil
 }
 
 func (e *customerEraser) erase(cmd *cobra.Command, c *apiClient, id, query string) error {
-	if err := e.preview(cmd, c, id); err != nil || e.dryRun {
+	previewed, err := e.preview(cmd, c, id)
+	if err != nil || e.dryRun {
 		return err
 	}
 	response, err := c.exchange(cmd.Context(), http.MethodDelete, customerPath(id)+query, http.StatusNoContent)
 	if err != nil {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
+	}
+	if response.header.Get(mergedIntoHeader) != previewed.Get(mergedIntoHeader) {
+		warnOfLaterIDs(cmd.ErrOrStderr(), response.header)
 	}
 	warnOfKeptOptions(cmd.ErrOrStderr(), response.header)
 	uncertain := response.header.Get("Cart-Uncertain")

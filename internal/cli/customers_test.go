@@ -76,3 +76,33 @@ func TestPreviewOfACustomersErasure(t *testing.T) {
 		}
 	}
 }
+
+func TestCustomerCommandsNameTheIDsOfLaterMerges(t *testing.T) {
+	for _, test := range []struct {
+		command, stdout string
+		reports         string // the methods whose responses have the header
+	}{
+		{"export old", "{}\n", "GET"},
+		{"erase old --dry-run", "", "GET"},
+		{"erase old", "old is erased\n", "GET DELETE"},
+		{"erase old", "old is erased\n", "GET"}, // the DELETE was a retry
+		{"erase old", "old is erased\n", "DELETE"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(test.reports, r.Method) {
+				w.Header().Set("Cart-Merged-Into", "middle, auth0%7Cada")
+			}
+			if r.Method == http.MethodGet {
+				fmt.Fprint(w, "{}")
+				return
+			}
+			w.WriteHeader(http.StatusNoContent)
+		}))
+		code, stdout, stderr := cartd(t, strings.Fields("customers "+test.command+" --url "+server.URL)...)
+		server.Close()
+		warnings := strings.Count(stderr, "\n  middle\n  auth0|ada\n")
+		if code != 0 || warnings != 1 || !strings.HasSuffix(stdout, test.stdout) {
+			t.Errorf("%+v: exit code %d: %s%s", test, code, stdout, stderr)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -69,6 +70,24 @@ func warnOfKeptOptions(w io.Writer, header http.Header) {
 	if checkouts := header.Get("Cart-Options-Kept"); checkouts != "" {
 		fmt.Fprintf(w, "\nWarning: these checkouts can still be completed, so they keep their line options. Once one is completed or\n"+
 			"canceled, erase it with cartd checkouts erase --erase-options:\n  %s\n", printable(checkouts))
+	}
+}
+
+const mergedIntoHeader = "Cart-Merged-Into"
+
+// warnOfLaterIDs names the ids that a customer was merged into, according to the headers of an export or erasure.
+func warnOfLaterIDs(w io.Writer, header http.Header) {
+	ids := header.Get(mergedIntoHeader)
+	if ids == "" {
+		return
+	}
+	fmt.Fprintln(w, "\nWarning: this id was merged into the ids below. The email, addresses and lines that the merge copied to them are\n"+
+		"neither exported nor erased. To cover the person, run this command for each id that is theirs:")
+	for id := range strings.SplitSeq(ids, ", ") {
+		if decoded, err := url.PathUnescape(id); err == nil {
+			id = decoded
+		}
+		fmt.Fprintln(w, " ", printable(id))
 	}
 }
 

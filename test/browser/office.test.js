@@ -177,6 +177,21 @@ inBrowser('a cart that was merged at a login is not offered for a guest’s eras
   await expectText(page.getByRole('dialog'), /Nothing belongs to this guest/);
 });
 
+inBrowser('the preview and the erasure of a merged id name the id that keeps its email', desktop, async (page) => {
+  await fillCart({ email: 'omar@example.com' }, 'omar-old');
+  await backEnd('POST', `/v1/customers/${encodeURIComponent('auth0|<b>omar')}/merge`, { from_customer_id: 'omar-old' });
+  const notice = /merged into “auth0\|<b>omar”/;
+
+  await signIn(page, keys.admin);
+  await search(page, 'omar@example.com');
+  await page.getByRole('group', { name: 'Customer omar-old' }).getByRole('button', { name: 'Erase' }).click();
+  await expectText(page.getByRole('note', { name: 'Merged into another id' }), notice);
+  await checkAccessibility(page, 'office-merged');
+  await page.getByLabel('cannot be undone').check();
+  await click(page, 'Erase the customer');
+  await expectText(page.getByRole('status'), notice);
+});
+
 inBrowser('the preview of an erasure lists an uncertain order, which staff can erase by itself', desktop, async (page) => {
   const cart = await fillCart({ shipping_address: address });
   const uncertain = await startPayment(cart, 'pi_11');

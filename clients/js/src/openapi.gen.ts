@@ -513,7 +513,9 @@ export interface paths {
          *     `pricing-unavailable`.
          *
          *     With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-         *     response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
+         *     response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
+         *     so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
+         *     also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
          *
          *     Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
          *     is true of all lines.
@@ -1056,6 +1058,9 @@ export interface paths {
          *     disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
          *     metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
          *     after it had been merged into another, the data whose owner is uncertain is left unchanged.
+         *
+         *     If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
+         *     `Cart-Merged-Into` names. To erase the person, erase that ID too.
          *
          *     Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
          *     again gets new, empty carts.
@@ -3278,6 +3283,14 @@ export interface components {
          *     cart was merged, and the node has no data directory. Repeat the request until the header is absent.
          */
         CartLink: string;
+        /**
+         * @description The customer IDs that this ID was merged into, directly or not, nearest first. Their carts may have copies of the
+         *     email, addresses, note, metadata and lines, which this ID's export and erasure do not cover. The IDs are
+         *     percent-encoded and separated by commas. After 767 bytes the list ends with `...`. The header is absent if there
+         *     are none. An erasure deletes the records of the merges, so a repeated request may lack it; read it from the export first.
+         * @example auth0%7Cada
+         */
+        CartMergedInto: string;
         /**
          * @description With `erase_options`, the IDs of the checkouts that keep their line options because they can still be completed,
          *     separated by commas. Complete or cancel each, and then erase it by its ID. The header is absent if there are none.
@@ -6159,6 +6172,7 @@ export interface operations {
             /** @description The customer's data. */
             200: {
                 headers: {
+                    "Cart-Merged-Into": components["headers"]["CartMergedInto"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];
@@ -6229,6 +6243,7 @@ export interface operations {
             /** @description The customer was erased. */
             204: {
                 headers: {
+                    "Cart-Merged-Into": components["headers"]["CartMergedInto"];
                     "Cart-Uncertain": components["headers"]["CartUncertain"];
                     "Cart-Options-Kept": components["headers"]["CartOptionsKept"];
                     "Cart-Erasure": components["headers"]["CartErasure"];

@@ -2,7 +2,7 @@
 // Exports or erases a customer or a guest, after showing the matches.
 import { useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
-import { capital, counted } from '../lib/format.js';
+import { capital, counted, inline } from '../lib/format.js';
 import { exchange, unsearchedNotice } from './api.js';
 import { Failure, useAction, useLoad } from './loading.js';
 import { checkoutStatus, Dialog, link, status, text, time } from './parts.js';
@@ -54,12 +54,22 @@ const nameOn = (/** @type {Cart | Checkout} */ record) => text(record.shipping_a
 function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { person, Form }) {
   const { value, placeholder } = useLoad(async (signal) => {
     const response = await exchange('GET', person.path, { query: person.query, signal });
-    return { data: await response.json(), unsearched: unsearchedNotice(response.headers) };
+    return { data: await response.json(), unsearched: unsearchedNotice(response.headers), merged: mergedNotice(response.headers) };
   });
   if (!value) return placeholder;
   return html`
     ${value.unsearched && html`<p class="callout warning" role="note" aria-label="Regions not searched">${value.unsearched}</p>`}
+    ${value.merged && html`<p class="callout warning" role="note" aria-label="Merged into another id">${value.merged}</p>`}
     <${Matches} person=${person} data=${value.data} Form=${Form} />`;
+}
+
+/** Names the ids that a customer was merged into, which keep copies of the customer's details. */
+function mergedNotice(/** @type {Headers} */ headers) {
+  const ids = headers.get('Cart-Merged-Into');
+  if (!ids) return '';
+  const names = ids.split(', ').map((id) => `“${inline(decodeURIComponent(id))}”`).join(', ');
+  return `This id was merged into ${names}. The email, addresses and lines that the merge copied are neither exported nor erased. ` +
+    'To cover the person, search for each id that is theirs, and repeat this there.';
 }
 
 function Matches(/** @type {{ person: Person, data: PersonalData, Form: typeof EraseForm }} */ { person, data, Form }) {
@@ -143,7 +153,7 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
     const { headers } = await exchange('DELETE', person.path, { query });
     const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';
     const reminder = `Remember to erase the copies in the shop’s other systems.${keptOptionsNotice(headers)}`;
-    refresh([`The ${person.kind} was erased${kept}.`, unsearchedNotice(headers), reminder].filter(Boolean).join(' '));
+    refresh([`The ${person.kind} was erased${kept}.`, mergedNotice(headers), unsearchedNotice(headers), reminder].filter(Boolean).join(' '));
   });
   const isPaying = data.checkouts.some(({ payment }) => payment?.state === 'pending');
   return html`
