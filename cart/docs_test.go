@@ -8,9 +8,9 @@ import (
 	"cartd/internal/testutil/handbook"
 )
 
-// The durations that docs/backup.md promises match the constants in the code.
+// The durations that docs/reference/backups.md promises match the constants in the code.
 func TestBackupPageMatchesTheCode(t *testing.T) {
-	page := handbook.Read(t, "../docs/backup.md")
+	page := handbook.Read(t, "../docs/reference/backups.md")
 	page.Says(t, "A part of the database is lost", "that takes "+handbook.Duration(scanEvery))
 	page.Says(t, "When the database goes back in time",
 		"erasures of the "+handbook.Duration(store.ErasureLogAge), fmt.Sprintf("more than %.0f hours", remoteLogAge.Hours()))
