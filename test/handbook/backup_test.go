@@ -10,26 +10,22 @@ import (
 	"syscall"
 	"testing"
 
-	"cartd/cart/rules"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
 
+var backupScenarios = []handbook.Scenario{
+	{Name: "file", Run: restoreSQLiteBackup, Sections: []string{"Restoring a data directory", "A data directory is damaged", "Testing a backup"}},
+	{Name: "archive", Run: recoverFromArchive, Sections: []string{"Archiving the WAL", "From a second server", "From the archive"}},
+	{Name: "dump", Run: recoverFromDump, Sections: []string{"From a dump beside it", "From a dump"}},
+	{Name: "empty", Run: recoverEmptiedDatabase},
+	{Name: "ledger-file", Run: recoverWithIntactLedger},
+	{Name: "ledger-moved", Run: moveLedger, Sections: []string{"Moving the ledger"}},
+}
+
 func TestHandbookBackup(t *testing.T) {
-	followPage(t, readPage(t, "backup.md"),
-		handbook.Scenario{Name: "file", Run: restoreSQLiteBackup, Sections: []string{"Restoring a data directory", "Testing a backup"}},
-		handbook.Scenario{Name: "archive", Run: recoverFromArchive, Sections: []string{
-			"Backing up PostgreSQL", "From a second server", "From the archive",
-		}},
-		handbook.Scenario{Name: "dump", Run: recoverFromDump, Sections: []string{"From a dump beside it", "From a dump"}},
-		handbook.Scenario{Name: "empty", Run: recoverEmptiedDatabase},
-		handbook.Scenario{Name: "ledger-file", Run: recoverWithIntactLedger},
-		handbook.Scenario{Name: "ledger-moved", Run: moveLedger, Sections: []string{"Moving the ledger"}},
-	)
-	page := readPage(t, "backup.md")
-	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "progressInterval")))
-	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(rules.TimeToPurge)+" ago")
+	runScenarios(t, readRunbook(t), backupScenarios...)
 }
 
 // startSingleNodeService starts a node on DATA_DIR and installs a fake systemctl that stops and starts it. If the test
@@ -82,7 +78,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 
 	o.Set("FILE", "first.db")
 	backup.Inline("cartd backup …").Succeeds()
-	backup.Says("never overwrites an existing file", "0 with a good copy, 1 without one, 2 with `--database-url`")
+	o.Section("`cartd backup`").Says("never overwrites an existing file", "0 with a good copy, 1 without one, 2 with `--database-url`")
 	backup.Inline("cartd backup …").Exits(1)
 	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
 	o.Start(`cartd backup --database-url "$CARTD_DATABASE_URL" other.db`).Exits(2)
@@ -93,7 +89,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	shop.Served()
 	restore.Run("a store in use")
 	c.Node(0).WantShown(want)
-	o.Section("Erased carts").Says(fmt.Sprint("harmless and returns ", c.Node(0).Must("DELETE", erased, "").Status))
+	readPage(t, "reference/privacy.md").Says(t, "Erased carts", fmt.Sprint("harmless and returns ", c.Node(0).Must("DELETE", erased, "").Status))
 	verifyBackup(t, o, "first.db", removed)
 	shop.Served()
 
@@ -101,7 +97,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	o.Set("FILE", "second.db")
 	backup.Inline("cartd backup …").Succeeds()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()
-	restore.Run(".damaged")
+	o.Section("A data directory is damaged").Run(".damaged")
 	shop.Served()
 
 	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)

@@ -21,12 +21,23 @@ func readPage(t *testing.T, names ...string) *handbook.Page {
 	return handbook.Read(t, paths...)
 }
 
-// followPage checks that the scenarios cover every command on a page. In the release tier, it also runs them in
-// parallel.
+// readRunbook reads the pages on incidents and backups, whose procedures lead from one to another.
+func readRunbook(t *testing.T) *handbook.Page {
+	t.Helper()
+	return readPage(t, "operations.md", "restart.md", "recovery.md", "backup.md", "reference/status.md", "reference/backups.md")
+}
+
+// followPage checks that the scenarios cover every command on a page. In the release tier, it also runs them.
 func followPage(t *testing.T, page *handbook.Page, scenarios ...handbook.Scenario) {
 	t.Helper()
-	t.Parallel()
 	page.Covered(t, scenarios...)
+	runScenarios(t, page, scenarios...)
+}
+
+// runScenarios runs the scenarios in parallel, in the release tier.
+func runScenarios(t *testing.T, page *handbook.Page, scenarios ...handbook.Scenario) {
+	t.Helper()
+	t.Parallel()
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			testutil.SkipUnlessRelease(t)

@@ -104,6 +104,7 @@ func ledgerRegionIsLost(in *incident) {
 	for _, checkout := range []string{lostPayment, stale} {
 		in.awaitResponse(m.Process, checkout, http.StatusServiceUnavailable, "checkout-unavailable")
 	}
+	in.goToSection("The ledger has lost sales")
 	in.o.Set("CARTD_URL", m.API)
 	listed := in.Inline("cartd checkouts list --state …").Succeeds() + in.Inline("cartd checkouts list --payment-state …").Succeeds()
 	for checkout, want := range map[string]bool{dumped: true, recent: true, paying: true, lostSale: false, lostCode: false, lostPayment: false} {
@@ -115,7 +116,7 @@ func ledgerRegionIsLost(in *incident) {
 	// The shop cancels lostPayment, lowers its limits by the lost orders, and waits for --checkout-ttl.
 	const lowered = stock - 1
 	harness.NoError(in.t, pgtest.Exec(ledger, "UPDATE cartd_ledger_checkouts SET expires_at = created_at"))
-	in.Inline("cartd database accept --ledger-url …").Succeeds()
+	in.o.Section("Restore the ledger or accept the loss").Inline("cartd database accept --ledger-url …").Succeeds()
 	awaitCompletion(m.Process, paying, http.StatusOK)
 	awaitCompletion(m.Process, lostPayment, http.StatusNotFound)
 	postUntil(m.Process, http.StatusConflict, stale+"/payments", "") // it has the old limit

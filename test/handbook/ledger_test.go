@@ -60,7 +60,7 @@ func recoverWithIntactLedger(t *testing.T, o *handbook.Operator) {
 	c.Node(0).Terminate()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"`).Succeeds()
 
-	o.Section("Restoring a data directory").Run(".damaged")
+	o.Section("A data directory is damaged").Run(".damaged")
 	c.Node(0).MustDo("GET", sale, "")
 	awaitCompletion(c.Node(0).Process, paying, http.StatusOK)
 	awaitEmpty(c.Node(0).Process, bought)

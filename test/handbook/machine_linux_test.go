@@ -101,6 +101,13 @@ func (m *machine) replace() {
 	m.install()
 }
 
+// stop sends SIGTERM to the last command of a service's script, and waits until the script has exited.
+func (m *machine) stop(name string) {
+	m.o.Start("pid=$(< " + name + ".pid); child=$(< /proc/$pid/task/$pid/children); kill ${child:-$pid}").Succeeds()
+	m.services[name].Succeeds()
+	delete(m.services, name)
+}
+
 func (m *machine) write(name, text string) {
 	m.t.Helper()
 	harness.NoError(m.t, os.MkdirAll(filepath.Dir(name), 0o755))
@@ -109,7 +116,9 @@ func (m *machine) write(name, text string) {
 
 func (m *machine) systemctl(args ...string) error {
 	switch command := strings.Join(args, " "); command {
-	case "enable --now cartd", "enable --now cartd cartd-backup.timer":
+	case "stop cartd":
+		m.stop("cartd")
+	case "start cartd", "enable --now cartd", "enable --now cartd cartd-backup.timer":
 		m.start("cartd", m.unitScript("cartd.service"), func() bool {
 			_, code := m.o.Start("curl -fs 127.0.0.1:8081/readyz").Wait()
 			return code == 0

@@ -83,7 +83,7 @@ func writesAreRejected(in *incident) {
 	in.goToSection("The database is down")
 	in.awaitOutput(in.statusOf(a.Host+harness.AdminPort), "writes cannot be made durable")
 	for _, field := range []string{"request_id", "method", "route", "status", "bytes", "seconds", "client", "cart"} {
-		readPage(in.t, "observability.md").Says(in.t, "Logs", "`"+field+"`")
+		in.o.Section("Requests in the log").Says("`" + field + "`")
 		in.awaitText(a.Output, `"msg":"request"…"`+field+`":`)
 	}
 	in.goToSection("Requests fail")
@@ -221,7 +221,7 @@ func (in *incident) rollingRestart(s *harness.Site) {
 	}
 }
 
-func regionDoesNotStart(in *incident) {
+func nodeDoesNotStart(in *incident) {
 	s := in.startRegion()
 	m := s.Machines[2]
 	m.Stop()

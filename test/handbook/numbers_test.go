@@ -2,16 +2,6 @@ package handbook
 
 import (
 	"fmt"
-	"go/ast"
-	"go/constant"
-	"go/importer"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"io"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -46,17 +36,14 @@ func figures(t *testing.T) []figure {
 		{"makes one every {10 s}", "internal/base/samedb", "SampleEvery"},
 		{"waits up to {5 s}", "internal/node", "remotePeerTimeout"},
 		{"It joins within {15 s}", "gossip", "rejoinEvery"},
-		{"once, the last {5 s}", "cart/internal/flush", "MaxPause"},
 		{"a write within {450 ms}", "cart/internal/flush", "GiveUpAfter"},
 		{"(or {2 s}", "cart/internal/flush", "GiveUpOnPeers"},
 		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
-		{"its peers after {100 ms}", "cart/internal/source", "SlowAfter"},
 		{"returns 503 after {2 s}", "cart/internal/source", "LoadWait"},
-		{"They retry {every second}", "cart/internal/commit", "MaxRetryDelay"},
-		{"single carts every {10 s}", "cart/internal/resident", "QuarantineTicks * clock.Tick"},
-		{"after {2 s}", "cart/postgres", "recreateDelay"},
+		{"nodes retry {every second}", "cart/internal/commit", "MaxRetryDelay"},
+		{"single rejected carts every {10 s}", "cart/internal/resident", "QuarantineTicks * clock.Tick"},
 		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
-		{"and resume within {a second}", "cart/internal/commit", "MaxRetryDelay"},
+		{"nodes resume within {a second}", "cart/internal/commit", "MaxRetryDelay"},
 		{"are rechecked every {30 s}", "cart/postgres", "recheckEvery"},
 		{"is replaced after {30 s}", "gossip/replication", "replaceAfter"},
 		{"is dropped after {3 s}", "gossip/replication", "deadAfter"},
@@ -67,7 +54,7 @@ func figures(t *testing.T) []figure {
 		{"of more than {5 minutes}", "cart/internal/clock", "MaxStep"},
 		{"one cart in {10}", "cart/internal/purge", "largePurgeRatio"},
 		{"purge waits for {a day}", "cart/internal/purge", "LargePurgeDelay"},
-		{"(`from`), at most every {10 s}", "gossip", "rejectionLogInterval"},
+		{"`reason`, at most every {10 s}", "gossip", "rejectionLogInterval"},
 		{"`cause`, at most every {10 s}", "internal/backend", "logEvery"},
 		{"node reloads within {2 s}", "internal/node/reload", "Every + settleTime"},
 		{"is normal for {a minute}", "internal/ops/status", "CatchUp"},
@@ -138,6 +125,19 @@ func figures(t *testing.T) []figure {
 		{"the oldest has waited {5 minutes}", "internal/ops/status", "lateRefund"},
 		{"keep trying, at least every {10 minutes}", "internal/engine/watch", "MaxInterval"},
 		{"listing a payment after {30 days}", "internal/engine/payment", "ReviewPeriod"},
+		{"get a summary every {10 s}", "internal/engine/overload", "summaryInterval"},
+		{"lost more than {a minute} before", "internal/node", "zoneLossWindow"},
+		{"was idle for {48 hours}", "cart/rules", "RetryWindow"},
+		{"reports progress every {10 s}", "internal/ops/restore", "progressInterval"},
+		{"expired more than {7 days} ago", "cart/rules", "TimeToPurge"},
+		{"The last {250 ms}", "cart/internal/flush", "MinPause"},
+		{"to {5 s} of a cluster's writes", "cart/internal/flush", "MaxPause"},
+		{"change-log), that takes {a minute}", "cart/internal/repair", "ScanEvery"},
+		{"erasures of the {35 days}", "cart/store", "ErasureLogAge"},
+		{"each erasure for {35 days}", "cart/store", "ErasureLogAge"},
+		{"point is more than {48 hours} back", "cart/internal/repair", "RemoteLogAge"},
+		{"That takes {a minute} for up to", "cart/internal/repair", "ScanEvery"},
+		{"and a second for every further {250}", "cart/internal/repair", "RecheckRate"},
 		{"requests, which can take {25 s}", "internal/engine/payment", "RequestTimeout"},
 	}
 }
@@ -145,6 +145,7 @@ func figures(t *testing.T) []figure {
 // noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
 var noFigures = []string{
 	"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s", "wait 30 s",
+	"to another machine every day", "From a second server",
 }
 
 var (
@@ -160,9 +161,14 @@ var (
 // prose returns the operators' pages as a single line, without their code blocks.
 func prose(t *testing.T) string {
 	t.Helper()
-	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/upgrading.md") + testutil.ReadFile(t, "docs/observability.md") +
-		testutil.ReadFile(t, "docs/login.md") + testutil.ReadFile(t, "docs/proxies.md")
-	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
+	var pages strings.Builder
+	for _, name := range []string{
+		"operations.md", "restart.md", "recovery.md", "backup.md", "observability.md", "reference/status.md", "reference/backups.md",
+		"deployment.md", "upgrading.md", "login.md", "proxies.md",
+	} {
+		pages.WriteString(testutil.ReadFile(t, "docs", name))
+	}
+	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages.String(), "")), " ")
 }
 
 func TestDocumentedContextWait(t *testing.T) {
@@ -206,7 +212,7 @@ func TestRunbookNumbers(t *testing.T) {
 // TestRunbookRareMessages checks that the code contains the documented messages that no drill waits for. These messages
 // take minutes or days to appear, disappear too quickly, or are provoked by their own packages' tests.
 func TestRunbookRareMessages(t *testing.T) {
-	text, code := prose(t)+testutil.ReadFile(t, "docs/security.md"), newSources(t)
+	text, code := prose(t)+testutil.ReadFile(t, "docs/reference/security.md"), newSources(t)
 	for folder, messages := range map[string][]string{
 		"internal/ops/status": {
 			"is reachable only through …", "no gossip from its nodes arrives", "nodes that claim region … but are not its members",
@@ -241,86 +247,4 @@ func TestRunbookRareMessages(t *testing.T) {
 			}
 		}
 	}
-}
-
-// sources reads unexported constants and string literals from this module's source code.
-type sources struct {
-	t        *testing.T
-	set      *token.FileSet
-	standard types.Importer
-	packages map[string]*types.Package
-}
-
-func newSources(t *testing.T) *sources {
-	// importer.Default finds no packages in a test built with -trimpath.
-	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
-		if err != nil {
-			return nil, err
-		}
-		return os.Open(strings.TrimSpace(string(file)))
-	})
-	return &sources{t, token.NewFileSet(), compiled, make(map[string]*types.Package)}
-}
-
-// Import implements types.Importer. It provides only package time, which is all that the constants need.
-func (s *sources) Import(path string) (*types.Package, error) {
-	if path != "time" {
-		return nil, fmt.Errorf("package %s is deliberately not imported", path)
-	}
-	return s.standard.Import(path)
-}
-
-func (s *sources) parse(folder string) (all []*ast.File) {
-	s.t.Helper()
-	paths, _ := filepath.Glob(testutil.Path(folder, "*.go")) // the pattern is well-formed
-	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") {
-			continue
-		}
-		f, err := parser.ParseFile(s.set, path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		all = append(all, f)
-	}
-	return all
-}
-
-// constant evaluates the constant expression expr in the package in folder. It may end in " * clock.Tick".
-func (s *sources) constant(folder, expr string) int64 {
-	s.t.Helper()
-	if factor, ok := strings.CutSuffix(expr, " * clock.Tick"); ok {
-		return s.constant(folder, factor) * s.constant("cart/internal/clock", "Tick")
-	}
-	if s.packages[folder] == nil {
-		lenient := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
-		s.packages[folder], _ = lenient.Check(folder, s.set, s.parse(folder), nil) // errors about the other imports are expected
-	}
-	result, err := types.Eval(s.set, s.packages[folder], token.NoPos, expr)
-	if err != nil || result.Value == nil {
-		s.t.Errorf("%s is not a constant in %s: %v", expr, folder, err)
-		return 0
-	}
-	n, _ := constant.Int64Val(result.Value)
-	return n
-}
-
-func (s *sources) duration(folder, expr string) time.Duration {
-	s.t.Helper()
-	return time.Duration(s.constant(folder, expr))
-}
-
-// literals returns all basic literals of the package in folder, one per line.
-func (s *sources) literals(folder string) string {
-	s.t.Helper()
-	var all strings.Builder
-	for _, f := range s.parse(folder) {
-		for n := range ast.Preorder(f) {
-			if literal, ok := n.(*ast.BasicLit); ok {
-				fmt.Fprintln(&all, literal.Value)
-			}
-		}
-	}
-	return all.String()
 }

@@ -36,7 +36,7 @@ var drills = []drill{
 	{"customers", customersAreNotServed, []string{"Customers are not served"}, []string{"CartdCustomersUnserved", "CartdTokenKeysStale"}},
 	{
 		"ledger", ledgerIsUnavailable,
-		[]string{"Checkout is unavailable", "The ledger is lost"},
+		[]string{"Checkout is unavailable", "The ledger is lost", "Restore the ledger or accept the loss"},
 		[]string{"CartdLedgerDown", "CartdLedgersDiffer", "CartdLedgerIncomplete"},
 	},
 	{
@@ -77,18 +77,26 @@ var drills = []drill{
 	{"peer-ports", peerPortsRejectConnections, []string{"The peer ports reject traffic"}, []string{"CartdPeerPortRefusals", "CartdPeerIdentity"}},
 	{"file", keyFileIsInvalid, []string{"A file cannot be reloaded"}, []string{"CartdFile"}},
 	{"rolling-restart", restartOneByOne, []string{"Rolling restart and upgrade"}, nil},
-	{"no-start", regionDoesNotStart, []string{"A region does not start"}, nil},
+	{"no-start", nodeDoesNotStart, []string{"A node does not start"}, nil},
 	{"panic", handlerPanics, []string{"Requests fail"}, []string{"CartdPanics"}},
 }
 
 // TestHandbookOperations runs the drills. Each checks that the runbook's symptoms appear, that its remedy resolves the
 // alerts, and that no write is lost.
 func TestHandbookOperations(t *testing.T) {
-	var scenarios []handbook.Scenario
+	runScenarios(t, readRunbook(t), drillScenarios()...)
+}
+
+// TestRunbookIsCovered checks that a drill or a backup scenario runs every command of the runbook's pages.
+func TestRunbookIsCovered(t *testing.T) {
+	readRunbook(t).Covered(t, slices.Concat(drillScenarios(), backupScenarios, []handbook.Scenario{packagedBackup})...)
+}
+
+func drillScenarios() (scenarios []handbook.Scenario) {
 	for _, d := range drills {
 		scenarios = append(scenarios, handbook.Scenario{Name: d.name, Sections: d.sections, Run: d.follow})
 	}
-	followPage(t, readPage(t, "operations.md"), scenarios...)
+	return scenarios
 }
 
 func (d drill) follow(t *testing.T, o *handbook.Operator) {

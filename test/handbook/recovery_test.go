@@ -151,7 +151,7 @@ func (r *recovery) finish() {
 // Then the database crashes and is recovered on the fourth attempt. Finally the database's machine is lost.
 func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	prepare, second, lost := o.Section("Backing up PostgreSQL"), o.Section("From a second server"), o.Section("From the archive")
+	prepare, second, lost := o.Section("Archiving the WAL"), o.Section("From a second server"), o.Section("From the archive")
 	prepare.Run("archive_mode")
 	prepare.Inline("pg_basebackup …").Succeeds()
 
@@ -161,6 +161,8 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	r.deleteCheckouts()
 	second.Run("archive_mode = off")
 	second.Inline("cartd restore …").Succeeds()
+	o.Set("COPY", "postgres:///cartd?port=5433") // like the server that a provider restores
+	o.Section("From a managed service").Inline("cartd restore …").Succeeds()
 	awaitCompletion(r.region.Node(0).Process, paying, http.StatusOK)
 	verifyBackup(t, o, "postgres:///cartd?port=5433", deleted)
 	second.Inline("pg_ctl stop …").Succeeds()
@@ -262,8 +264,7 @@ func recoverFromDump(t *testing.T, o *handbook.Operator) {
 // recoverEmptiedDatabase replaces the database with an empty one twice: first with a dump to restore, then without.
 func recoverEmptiedDatabase(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	entry := readPage(t, "operations.md")
-	entry.Says(t, "The database was emptied", "was emptied", "`cartd database accept`")
+	o.Section("The database was emptied").Says("was emptied", "`cartd database accept`")
 	replace := func(cold string) {
 		r.do("dropdb --force cartd; createdb --owner=cartd cartd")
 		r.do(`until [[ $(cartd status) == *"was emptied"* ]]; do sleep 0.25; done`)

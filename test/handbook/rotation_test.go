@@ -27,7 +27,8 @@ func TestHandbookRotation(t *testing.T) {
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
 	)
 	page := readPage(t, "rotation.md")
-	page.Says(t, "Rotating keys", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "the file every "+handbook.Period(reload.Every))
+	readPage(t, "reference/security.md").Says(t, "The cluster key file",
+		fmt.Sprintf("up to %d keys", gossip.MaxKeys), "the file every "+handbook.Period(reload.Every))
 	page.Says(t, "What to expect", fmt.Sprintf("more than %d", gossip.MaxKeys))
 	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*reload.Every), fmt.Sprintf("sleep %d", 3*reload.Every/time.Second))
 }
@@ -45,7 +46,7 @@ func newKeyHosts(t *testing.T, o *handbook.Operator) *keyHosts {
 	h := &keyHosts{t: t, o: o, old: gossip.GenerateKey()}
 	filetest.Replace(t, filepath.Join(o.Dir, "cluster.keys"), h.old.Text())
 	o.Set("KEYS", "cluster.keys")
-	s := o.Section("Rotating keys")
+	s := o.Section("The cluster key")
 	list := s.Inline(`cartd keys list "$KEYS"`).Succeeds()
 	s.Shows(list, "in use")
 	o.Set("OLD", strings.Fields(list)[0])

@@ -91,7 +91,7 @@ func ledgerIsUnavailable(in *incident) {
 	in.o.Start(`pg_dump --format=custom --file="$FILE" ` + stray).Succeeds()
 	in.o.Set("COPY", createLedger(s, "restored"))
 	in.o.Set("CARTD_LEDGER_URL", right)
-	in.Run("pg_restore")
+	in.o.Section("Restore the ledger or accept the loss").Run("pg_restore")
 	a.SellAll(a.Create(1))
 	a.MustDo("GET", sale, "")
 }
