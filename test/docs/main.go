@@ -1,5 +1,5 @@
-// Command docs writes the command reference in docs/configuration.md, from the help of cartd and cartload.
-// Its tests check the links of all pages.
+// Command docs writes the command references in docs/configuration.md and docs/reference/cartload.md, from the help of
+// cartd and cartload. Its tests check the links of all pages.
 package main
 
 //go:generate go run .
@@ -19,6 +19,7 @@ import (
 const (
 	repository    = "../../"
 	configuration = "docs/configuration.md"
+	cartloadPage  = "docs/reference/cartload.md"
 
 	serveBegin  = "<!-- This section is written by `make generate`. To change it, edit the flags' help or their groups. -->\n"
 	serveEnd    = "<!-- End of the generated section. -->\n"
@@ -33,10 +34,6 @@ func main() {
 }
 
 func generate(ctx context.Context) error {
-	old, err := os.ReadFile(repository + configuration)
-	if err != nil {
-		return err
-	}
 	cartd, err := outline(ctx, "cartd")
 	if err != nil {
 		return fmt.Errorf("cartd: %w", err)
@@ -49,22 +46,47 @@ func generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	page, err := fill(string(old), serve, reference(cartd)+reference(cartload))
+	err = rewrite(configuration, func(page string) (string, error) { return fill(page, serve, reference(cartd)) })
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(repository+configuration, []byte(page), 0o600)
+	return rewrite(cartloadPage, func(page string) (string, error) { return fillRest(page, reference(cartload)) })
+}
+
+// rewrite replaces the text of the named page with the result of edit.
+func rewrite(name string, edit func(page string) (string, error)) error {
+	old, err := os.ReadFile(repository + name)
+	if err != nil {
+		return err
+	}
+	page, err := edit(string(old))
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return os.WriteFile(repository+name, []byte(page), 0o600)
 }
 
 // fill replaces the two generated parts of a page and keeps the hand-written text around them.
 func fill(page, serve, others string) (string, error) {
 	intro, tail, hasBegin := strings.Cut(page, serveBegin)
 	_, tail, hasEnd := strings.Cut(tail, serveEnd)
-	prose, _, hasOthers := strings.Cut(tail, othersBegin)
-	if !hasBegin || !hasEnd || !hasOthers {
-		return "", fmt.Errorf("%s needs the lines %q, %q and %q, in this order", configuration, serveBegin, serveEnd, othersBegin)
+	if !hasBegin || !hasEnd {
+		return "", fmt.Errorf("the page needs the lines %q and %q, in this order", serveBegin, serveEnd)
 	}
-	return intro + serveBegin + serve + "\n" + serveEnd + prose + othersBegin + others, nil
+	rest, err := fillRest(tail, others)
+	if err != nil {
+		return "", err
+	}
+	return intro + serveBegin + serve + "\n" + serveEnd + rest, nil
+}
+
+// fillRest replaces the generated part at the end of a page.
+func fillRest(page, commands string) (string, error) {
+	prose, _, found := strings.Cut(page, othersBegin)
+	if !found {
+		return "", fmt.Errorf("the page needs the line %q after its hand-written text", othersBegin)
+	}
+	return prose + othersBegin + commands, nil
 }
 
 // outline builds the named program and returns its commands and flags, as printed by its hidden __outline command.

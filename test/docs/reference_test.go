@@ -94,4 +94,7 @@ func TestFillKeepsProse(t *testing.T) {
 	if _, err := fill("intro\n"+othersBegin, "", ""); err == nil {
 		t.Error("page without markers: got no error")
 	}
+	if _, err := fillRest("intro\n", ""); err == nil {
+		t.Error("page without the last marker: got no error")
+	}
 }
