@@ -13,7 +13,7 @@ const indexPage = "docs/README.md"
 
 func TestIndexListsEveryPage(t *testing.T) {
 	listed := links(indexPage, testutil.ReadFile(t, indexPage))
-	for _, pattern := range []string{"docs/*.md", "clients/js/docs/*.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md", "clients/js/docs/*.md"} {
 		pages, err := fs.Glob(os.DirFS(repository), pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("no pages match %s: %v", pattern, err)

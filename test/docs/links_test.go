@@ -21,39 +21,44 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestReleasedAlertLinks checks the runbook's anchors that the alert rules of earlier releases link to. Operators keep
-// their copy of those rules across upgrades.
+const runbook = "docs/operations.md"
+
+// releasedAlertAnchors are the runbook's anchors that the alert rules of earlier releases link to. Operators keep their
+// copy of those rules across upgrades.
+var releasedAlertAnchors = strings.Fields(`
+	a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-file-cannot-be-reloaded a-file-is-no-good
+	a-handover-does-not-finish a-node-does-not-become-ready a-node-is-lost a-payment-stays-pending a-peer-lags
+	a-region-cannot-be-reached a-region-is-being-filled a-region-lags a-stored-cart-is-damaged
+	carts-are-under-replicated checkout-is-unavailable customers-are-not-served disk-space-is-running-low
+	items-were-sold-twice metrics-are-missing no-metrics-come nodes-differ-in-their-endpoints nothing-is-sold
+	requests-are-slow requests-fail room-is-running-out slots-are-held-for-long slots-have-too-few-owners
+	slots-lack-owners sold-items-stay-in-a-cart something-was-sold-twice the-database-is-down the-database-is-slow
+	the-database-refuses the-database-rejects-writes-or-logins the-database-was-emptied the-disk-is-full
+	the-ledger-is-lost the-peer-ports-refuse-something the-peer-ports-reject-traffic the-shops-endpoint-fails
+	two-regions-have-one-name webhooks-are-not-delivered writes-are-refused writes-are-rejected`)
+
+// releasedMessageLinks are the pages and sections that earlier releases name in their messages, help and deployment files.
+var releasedMessageLinks = []string{
+	"docs/backup.md#moving-to-postgresql",
+	"docs/configuration.md",
+	"docs/deployment.md#kubernetes",
+	"docs/install.md#a-region-with-compose",
+	"docs/kubernetes.md#without-helm",
+	"docs/login.md",
+}
+
 func TestReleasedAlertLinks(t *testing.T) {
 	targets := newLinkTargets(os.DirFS(repository))
-	for anchor := range strings.FieldsSeq(`
-		a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-file-cannot-be-reloaded a-file-is-no-good
-		a-handover-does-not-finish a-node-does-not-become-ready a-node-is-lost a-payment-stays-pending a-peer-lags
-		a-region-cannot-be-reached a-region-is-being-filled a-region-lags a-stored-cart-is-damaged
-		carts-are-under-replicated checkout-is-unavailable customers-are-not-served disk-space-is-running-low
-		items-were-sold-twice metrics-are-missing no-metrics-come nodes-differ-in-their-endpoints nothing-is-sold
-		requests-are-slow requests-fail room-is-running-out slots-are-held-for-long slots-have-too-few-owners
-		slots-lack-owners sold-items-stay-in-a-cart something-was-sold-twice the-database-is-down the-database-is-slow
-		the-database-refuses the-database-rejects-writes-or-logins the-database-was-emptied the-disk-is-full
-		the-ledger-is-lost the-peer-ports-refuse-something the-peer-ports-reject-traffic the-shops-endpoint-fails
-		two-regions-have-one-name webhooks-are-not-delivered writes-are-refused writes-are-rejected`) {
-		if target := "docs/operations.md#" + anchor; !targets.exists(target) {
+	for _, anchor := range releasedAlertAnchors {
+		if target := runbook + "#" + anchor; !targets.exists(target) {
 			t.Errorf("%s is gone; if its heading was renamed, keep it as <a id=%q></a>", target, anchor)
 		}
 	}
 }
 
-// TestReleasedMessageLinks checks the pages and sections that earlier releases name in their messages, help and deployment
-// files.
 func TestReleasedMessageLinks(t *testing.T) {
 	targets := newLinkTargets(os.DirFS(repository))
-	for _, target := range []string{
-		"docs/backup.md#moving-to-postgresql",
-		"docs/configuration.md",
-		"docs/deployment.md#kubernetes",
-		"docs/install.md#a-region-with-compose",
-		"docs/kubernetes.md#without-helm",
-		"docs/login.md",
-	} {
+	for _, target := range releasedMessageLinks {
 		if !targets.exists(target) {
 			t.Errorf("%s is gone, but a release refers to it", target)
 		}
@@ -71,6 +76,7 @@ func TestDeadLinksAreFound(t *testing.T) {
 		{"docs/b.md", "# Here\n[a](#here) [b](#twice)", "docs/b.md#twice"},
 		{"docs/b.md", "[a](../docs/a.md) [b](../a.md)", "a.md"},
 		{"alerts.yml", "runbook_url: docs/a.md#gone", "docs/a.md#gone"},
+		{"alerts.yml", "runbook_url: docs/reference/b.md", "docs/reference/b.md"},
 		{"cmd/main.go", `errors.New("see docs/b.md.")`, "docs/b.md"},
 		{"cmd/main.go", `// docs/a.md#twice, SECURITY.md`, "SECURITY.md"},
 		{"cmd/main.go", `// docs/a.md, "Twice"; docs/a.md says under "Not here"`, "docs/a.md#not-here"},
@@ -87,10 +93,10 @@ func TestDeadLinksAreFound(t *testing.T) {
 }
 
 // pageName matches the path of a documentation page, relative to the repository root.
-const pageName = `(?:docs/[\w-]+|README|CONTRIBUTING|CHANGELOG|SECURITY)\.md`
+const pageName = `(?:docs/(?:reference/)?[\w-]+|README|CONTRIBUTING|CHANGELOG|SECURITY)\.md`
 
 var (
-	skipped     = regexp.MustCompile(`(^|/)(node_modules|vendor|testdata|dist|cartd-data)$|^(\.git|bin|test/docs)$`)
+	skipped     = regexp.MustCompile(`(^|/)(node_modules|vendor|testdata|dist|cartd-data)$|^(\.git|bin|manual|site/test|test/docs)$`)
 	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	codeSpan    = regexp.MustCompile("`[^`]*`")
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
