@@ -19,6 +19,7 @@ GO      := go
 LINTER  := $(CURDIR)/bin/golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
+GENERATED_PAGES := docs/configuration.md docs/reference/cartload.md
 
 # .ci/deps installs pinned tools here. Root's tests run PostgreSQL as another user, who cannot read root's home directory.
 TOOLS   ?= $(if $(filter 0,$(shell id -u)),/var/cache,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/cartd-tools
@@ -32,10 +33,10 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off -timeout 30m
 SLOWEST := ./test/sim ./test/e2e/...
 
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
-SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check
+SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check docs-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
-	fuzz-smoke endure-short example-check guide-check agents-check deploy-check peers-check build module-check package-check
+	fuzz-smoke endure-short example-check guide-check agents-check site-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
@@ -61,7 +62,7 @@ check: fmt-check lint generate-check test ## run the quick checks: format, linte
 
 test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo unless you are root)
 	@.ci/deps
-	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/browser/agents test/example test/e2e/customer/provider web clients/js examples/nextjs .ci/openapi,$(dir)/node_modules/.package-lock.json)
+	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/browser/agents test/example test/e2e/customer/provider web clients/js examples/nextjs site .ci/openapi,$(dir)/node_modules/.package-lock.json)
 
 tools-dir:
 	@echo '$(TOOLS)'
@@ -116,9 +117,9 @@ generate: ## regenerate the generated code
 	@$(GO) generate ./...
 
 generate-check: ## fail if the generated code is out of date
-	@before=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
+	@before=$$($(SOURCES) | LC_ALL=C sort | xargs cksum $(GENERATED_PAGES)); \
 	$(GO) generate ./... || exit 1; \
-	after=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
+	after=$$($(SOURCES) | LC_ALL=C sort | xargs cksum $(GENERATED_PAGES)); \
 	if [ "$$before" != "$$after" ]; then \
 		echo 'generated code was out of date and has been regenerated; review and commit it' >&2; exit 1; \
 	fi
@@ -153,8 +154,11 @@ python-check: ## lint and type-check the examples and fixtures in Python (Ruff, 
 		(cd $$dir && ruff check --no-cache && ruff format --no-cache --diff && mypy --cache-dir=/dev/null) || exit 1; \
 	done
 
-workflow-check: ## check the GitHub Actions workflow (actionlint)
+workflow-check: ## check the GitHub Actions workflows (actionlint)
 	@PATH="$$PATH:$$TOOLS/bin" actionlint .github/workflows/*.yml
+
+docs-check: docs ## build the manual's site, and type-check and test its scripts (npm)
+	@cd site && npm run --silent check
 
 ##@ Races, fuzzing and simulation
 
@@ -272,6 +276,9 @@ guide-check: ## build the Django shop of docs/first-shop.md, and buy with its te
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)
 	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestAgentClients$$'
 
+site-check: $(foreach dir,site test/browser,$(dir)/node_modules/.package-lock.json) ## search and read the manual's site offline, on a phone and a desktop (npm, Chromium)
+	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestManual$$'
+
 deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy
 
@@ -383,13 +390,17 @@ build: ## build the static binaries bin/cartd and bin/cartload
 	@mkdir -p bin
 	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
 
+docs: site/node_modules/.package-lock.json ## build the manual as a site with search in manual/, and fail on a dead link (npm)
+	@rm -rf manual
+	@cd site && npm run --silent build
+
 module: ## tag HEAD as a release that go install can fetch: MODULE=example.com/shop/cartd VERSION=vX.Y.Z
 	@deploy/package/module '$(MODULE)' '$(VERSION)'
 
-dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=vX.Y.Z; SIGN_KEY=FILE signs the checksums (Linux)
+dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=vX.Y.Z; SIGN_KEY=FILE signs the checksums (Linux, npm)
 	@deploy/package/dist '$(VERSION)' '$(DIST)' $(ARCHS)
 
 clean: ## remove build outputs
-	@rm -rf bin dist
+	@rm -rf bin dist manual
 	@find . -name '*.prof' -type f -not -path './.git/*' -exec rm -f {} +
 	@find . -name '*.test' -type f -not -path './.git/*' -exec rm -f {} +

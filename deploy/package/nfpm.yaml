@@ -33,7 +33,12 @@ contents:
   - {src: "*.md", dst: /usr/share/doc/cartd/}
   - {src: LICENSE, dst: /usr/share/doc/cartd/copyright, packager: deb}
   - {src: LICENSE, dst: /usr/share/doc/cartd/LICENSE, type: licence, packager: rpm}
+  - {src: manual, dst: /usr/share/doc/cartd/manual, type: tree}
   - {src: docs, dst: /usr/share/doc/cartd/docs, type: tree}
+  - {src: api, dst: /usr/share/doc/cartd/api, type: tree}
+  - {src: clients, dst: /usr/share/doc/cartd/clients, type: tree}
+  - {src: examples, dst: /usr/share/doc/cartd/examples, type: tree}
+  - {src: test, dst: /usr/share/doc/cartd/test, type: tree}
   - {src: deploy, dst: /usr/share/doc/cartd/deploy, type: tree}
   - {src: licences, dst: /usr/share/doc/cartd/licences, type: tree}
   - {src: man/*, dst: /usr/share/man/man1/}
