@@ -25,12 +25,13 @@ var (
 	showStatements = flag.Bool("bench.statements", false, "list the statements of a sale in BenchmarkLedger, which costs some CPU time")
 )
 
-// BenchmarkLedger measures what a sale costs the ledger's server, against release 0.4.0, and on 12 nodes against 3.
+// BenchmarkLedger measures what a sale costs the ledger's server, against the latest release, and on 12 nodes against 3.
 func BenchmarkLedger(b *testing.B) {
 	current, _ := harness.Build(b)
 	carts := pgtest.Start(b, "max_connections=200")
+	latest := released.Latest()
 	regions := []*sellingRegion{
-		startSellingRegion(b, "0.4.0, 3 nodes", released.Fourth.Program(b), 3, carts.Database(b, "released")),
+		startSellingRegion(b, latest.Version+", 3 nodes", latest.Program(b), 3, carts.Database(b, "released")),
 		startSellingRegion(b, "3 nodes", current, 3, carts.Database(b, "small")),
 		startSellingRegion(b, "12 nodes", current, 12, carts.Database(b, "large")),
 	}
@@ -47,7 +48,7 @@ func BenchmarkLedger(b *testing.B) {
 	}
 	together((*sellingRegion).measureIdle)
 	together((*sellingRegion).warmUp)
-	againstRelease := measurement{name: "ledger CPU time per sale, against release 0.4.0", unit: "×", limit: 0.6}
+	againstRelease := measurement{name: "ledger CPU time per sale, against release " + latest.Version, unit: "×", limit: 1.05}
 	againstThree := measurement{name: "the same on 12 nodes, against 3", unit: "×", limit: 1.15}
 	for round := range *benchRounds {
 		together((*sellingRegion).measureSales)

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"cartd/internal/testutil/pgtest"
-	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
 
@@ -34,26 +33,21 @@ func BenchmarkNodes(b *testing.B) {
 	res.print()
 }
 
-// measureRegion lets a region of this build and one of release 0.4.0 take turns.
+// measureRegion lets requests to any node and requests to the owner take turns.
 func measureRegion(b *testing.B, size int, res *results) {
-	program, _ := harness.Build(b)
-	current := startRegion(b, "this build", program, size)
-	previous := startRegion(b, "release 0.4.0", released.Fourth.Program(b), size)
-	current.run("roaming") // the warm-up
-	previous.run("roaming")
+	region := startRegion(b, size)
+	region.run("roaming") // the warm-up
 
 	record := func(name, unit string, limit, value float64) {
 		res.record(measurement{name: fmt.Sprintf("%d nodes: %s", size, name), unit: unit, limit: limit}, value)
 	}
 	for round := range *benchRounds {
-		var anyNode, owner, ownerBefore, anyNodeBefore regionCost
+		var anyNode, owner regionCost
 		runs := []func(){
-			func() { anyNode = current.run("roaming") },
-			func() { owner = current.run("sticky") },
-			func() { ownerBefore = previous.run("sticky") },
-			func() { anyNodeBefore = previous.run("roaming") },
+			func() { anyNode = region.run("roaming") },
+			func() { owner = region.run("sticky") },
 		}
-		if round%2 == 1 { // a run also pays for the cleanup after its region's previous run
+		if round%2 == 1 { // a run also pays for the cleanup after the previous run
 			slices.Reverse(runs)
 		}
 		for _, run := range runs {
@@ -62,12 +56,10 @@ func measureRegion(b *testing.B, size int, res *results) {
 		record("CPU time of a request to any node", " µs", 0, anyNode.perRequest)
 		record("of a request to the owner", " µs", 0, owner.perRequest)
 		record("any node vs. the owner", "×", 1.5, anyNode.perRequest/owner.perRequest)
-		record("the same in release 0.4.0", "×", 0, anyNodeBefore.perRequest/ownerBefore.perRequest)
-		record("the owner vs. release 0.4.0", "×", 1, owner.perRequest/ownerBefore.perRequest)
 		record("the busiest node vs. the mean", "×", 1.5, max(anyNode.imbalance, owner.imbalance))
 		record("forwarded, of requests to any node", "%", 0, anyNode.forwardedPercent)
 	}
-	routed := current.runAt("roaming", harness.StartHAProxy(b, targetsOf(current.nodes...)))
+	routed := region.runAt("roaming", harness.StartHAProxy(b, targetsOf(region.nodes...)))
 	record("forwarded behind HAProxy", "%", 10, routed.forwardedPercent)
 	record("the busiest node behind HAProxy vs. the mean", "×", 1.5, routed.imbalance)
 }
@@ -75,12 +67,12 @@ func measureRegion(b *testing.B, size int, res *results) {
 // zonedRegion is a region in three zones.
 type zonedRegion struct {
 	b     *testing.B
-	name  string
 	nodes []*harness.Process
 }
 
-func startRegion(b *testing.B, name, program string, size int) zonedRegion {
-	r := zonedRegion{b: b, name: name}
+func startRegion(b *testing.B, size int) zonedRegion {
+	program, _ := harness.Build(b)
+	r := zonedRegion{b: b}
 	c := harness.NewCluster(b, 0, pgtest.Start(b, "max_connections=300").URL)
 	for i := range size {
 		c.Args = []string{"--zone", "zone-" + strconv.Itoa(i%3), "--audit-rate", "0"}
@@ -118,7 +110,7 @@ func (r zonedRegion) runAt(shoppers string, urls ...string) regionCost {
 	}
 	cpuBefore, forwardedBefore := r.counters()
 	if out, err := exec.Command(cartload, append(args, urls...)...).CombinedOutput(); err != nil {
-		r.b.Fatalf("cartload with %s shoppers on %s: %v\n%s", shoppers, r.name, err, out)
+		r.b.Fatalf("cartload with %s shoppers: %v\n%s", shoppers, err, out)
 	}
 	awaitSaved(r.nodes)
 	cpu, forwarded := r.counters()

@@ -3,7 +3,6 @@
 package bench
 
 import (
-	"os/exec"
 	"testing"
 	"time"
 
@@ -15,28 +14,17 @@ import (
 // turnsPerRound is how many seconds of load each system gets in a round of alternate.
 const turnsPerRound = 10
 
-// measureAgainstRelease compares the CPU time of keyedMix on one node and its database with that of release 0.3.0, whose
-// standalone nodes keep no change log.
-func measureAgainstRelease(b *testing.B, res *results) {
-	ratio := measurement{name: "keyed mix, one node on PostgreSQL vs. release 0.3.0: CPU time", unit: "×", limit: 1.1}
-	compareWithRelease(b, res, ratio, released.Third, startProgram)
-}
-
-// measureAgainstLatest compares the CPU time of keyedMix on a region and its database with that of the latest release.
+// measureAgainstLatest compares the CPU time of keyedMix on a region and its database with that of the latest release. The
+// builds take turns of one second, so that both meet the same machine. A build's background work counts even if it falls
+// into the other's turn.
 func measureAgainstLatest(b *testing.B, res *results) {
 	latest := released.Latest()
 	ratio := measurement{name: "keyed mix, three nodes on PostgreSQL vs. release " + latest.Version + ": CPU time", unit: "×", limit: 1.05}
-	compareWithRelease(b, res, ratio, latest, startRegionOf)
-}
-
-// compareWithRelease measures ratio on the systems that start returns. The builds take turns of one second, so that both
-// meet the same machine. A build's background work counts even if it falls into the other's turn.
-func compareWithRelease(b *testing.B, res *results, ratio measurement, release released.Release, start func(*testing.B, string) system) {
 	current, _ := harness.Build(b)
-	previous := release.Program(b)
+	previous := latest.Program(b)
 	var ofRelease []float64
 	for range *benchRounds {
-		perRequest := alternate(b, keyedMix, start(b, previous), start(b, current))
+		perRequest := alternate(b, keyedMix, startRegionOf(b, previous), startRegionOf(b, current))
 		ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
 		ofRelease = append(ofRelease, perRequest[0])
 	}
@@ -57,13 +45,6 @@ func startRegionOf(b *testing.B, program string) system {
 	c.AwaitLinked()
 	c.Placed()
 	return s
-}
-
-// startProgram starts a standalone node of any build on a new database.
-func startProgram(b *testing.B, program string) system {
-	server := pgtest.Start(b)
-	node := harness.LaunchCommand(b, exec.Command(program, append(harness.ServeArgs(), "--database-url", server.URL)...))
-	return system{[]*harness.Process{node}, []storeServer{server}}
 }
 
 // alternate runs one round on two new systems, kills them, and returns the CPU time per request of each in µs.

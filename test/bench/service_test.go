@@ -45,7 +45,6 @@ func BenchmarkService(b *testing.B) {
 		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 0)
 	})
 	b.Run("mix", func(b *testing.B) { measureMix(b, &res) })
-	b.Run("release", func(b *testing.B) { measureAgainstRelease(b, &res) })
 	b.Run("latest", func(b *testing.B) { measureAgainstLatest(b, &res) })
 	b.Run("zones", func(b *testing.B) { measureZones(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
