@@ -18,7 +18,7 @@ func vacuumCommand(environ []string) *cobra.Command {
 		Long: "Rebuild the SQLite files of the carts and the ledger in --data-dir. This removes the remnants of erased and purged\n" +
 			"data from their unused space, and shrinks them. Stop the node first. It is safe to interrupt the command.\n\n" +
 			"It needs free space of the larger file's size in --data-dir, and as much in the temporary directory\n" +
-			"(SQLITE_TMPDIR, TMPDIR or /var/tmp). For PostgreSQL, see docs/backup.md.",
+			"(SQLITE_TMPDIR, TMPDIR or /var/tmp). For PostgreSQL, see docs/reference/privacy.md.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {

@@ -13,7 +13,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The counts are those in docs/deployment.md.
+// The counts are those in docs/reference/database.md.
 func TestLedgerRoundTrips(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)

@@ -211,5 +211,5 @@ func floodOutcome(response driver.Response, err error) driver.Outcome {
 	return driver.Outcome{Problem: strconv.Itoa(response.Status)}
 }
 
-// unreadPerNetwork is the limit on unread response bytes per client network, as documented in docs/proxies.md.
+// unreadPerNetwork is the limit on unread response bytes per client network, as documented in docs/reference/network.md.
 const unreadPerNetwork = 32 << 20

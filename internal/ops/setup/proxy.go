@@ -102,7 +102,7 @@ var exampleHAProxy string
 // haproxyConfig returns exampleHAProxy with the plan's addresses, and with HTTPS and the other settings of a public proxy.
 func (p Plan) haproxyConfig() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# HAProxy 2.6 or later in front of the region %s. docs/proxies.md explains the rules.\n\n", p.Region)
+	fmt.Fprintf(&b, "# HAProxy 2.6 or later in front of the region %s. docs/reference/network.md explains the rules.\n\n", p.Region)
 	_, example, _ := strings.Cut(exampleHAProxy, "\n\n") // its heading asks the reader to replace the addresses
 	for line := range strings.Lines(example) {
 		keyword, _, _ := strings.Cut(strings.TrimSpace(line), " ")
