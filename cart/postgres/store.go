@@ -63,11 +63,14 @@ type Options struct {
 	foldAfter  time.Duration // for tests
 }
 
-const statementTimeout = 2 * time.Second
+const (
+	defaultConnectTimeout = 2 * time.Second
+	statementTimeout      = 2 * time.Second
+)
 
 func (o Options) withDefaults() Options {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 2*time.Second)
+	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, defaultConnectTimeout)
 	o.StatementTimeout = cmp.Or(o.StatementTimeout, statementTimeout)
 	o.Readers = cmp.Or(o.Readers, defaultReaders)
 	return o

@@ -92,9 +92,6 @@ func figures(t *testing.T) []figure {
 		{"Slow clients get {5 s}", "internal/node", "readHeaderTimeout"},
 		{"to send headers, {10 s}", "internal/node", "readTimeout"},
 		{"the body and {30 s}", "internal/node", "writeTimeout"},
-		{"of up to {4 KiB}", "internal/node/edge", "smallResponse"},
-		{"stays unread for {2 s}", "internal/node/edge", "smallTimeout"},
-		{"waiting longer than {100 ms}", "internal/node/edge", "2 * sweepEvery"},
 		{"exceed {32 MiB}", "internal/node", "maxUnreadPerNetwork"},
 		{"per network or {256 MiB}", "internal/node", "maxUnread"},
 		{"file is reread {every second}", "internal/node/reload", "Every"},
@@ -113,6 +110,15 @@ func figures(t *testing.T) []figure {
 		{"connections for carts, {8}", "cart/postgres", "sidecarConns"},
 		{"nine nodes need {145}", "cart/postgres", "9*(writers+defaultReaders+sidecarConns) + 10"},
 		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
+		{"`--memory`, at most {128 MiB}", here, "maxBallast"},
+		{"Connections for carts wait at most {2 s}", "cart/postgres", "defaultConnectTimeout"},
+		{"A node, after {1 hour}", "cart/internal/repair", "LocalLogAge"},
+		{"or {48 hours} with several regions", "cart/internal/repair", "RemoteLogAge"},
+		{"A node, after {35 days}", "cart/store", "ErasureLogAge"},
+		{"The purge, after {48 hours}", "cart/rules", "RetryWindow"},
+		{"on every request for {5 minutes}", "cart/internal/lease", "WaryTime"},
+		{"A node notices within about {30 s}", "cart/postgres", "labelEvery"},
+		{"comes back within about {30 s}", "cart/postgres", "labelEvery"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "slowRequest"},
 		{"most one warning {a minute}", "internal/node/tracing", "lossLogEvery"},
@@ -145,7 +151,10 @@ func figures(t *testing.T) []figure {
 // noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
 var noFigures = []string{
 	"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s", "wait 30 s",
-	"to another machine every day", "From a second server",
+	"to another machine every day", "From a second server", "A ConfigMap holds at most 1 MiB", "among its logs every 25 days",
+	"Allows the node 2 minutes", "hangs for 30 s, is restarted after 5 s", // the systemd unit
+	"with defaults of 15 s, 15 s", "open connections last at most an hour", // pgx
+	"| 256 MiB | 51 MiB |", "| 512 MiB | 153 MiB |", "| 358 MiB |", "| 768 MiB |", // computed, as tested in internal/cli
 }
 
 var (
@@ -164,7 +173,8 @@ func prose(t *testing.T) string {
 	var pages strings.Builder
 	for _, name := range []string{
 		"operations.md", "restart.md", "recovery.md", "backup.md", "observability.md", "reference/status.md", "reference/backups.md",
-		"deployment.md", "upgrading.md", "login.md", "proxies.md",
+		"deployment.md", "platforms.md", "cluster.md", "regions.md", "postgresql.md", "reference/deployment.md", "reference/database.md",
+		"proxies.md", "reference/network.md", "login.md", "reference/login.md", "upgrading.md",
 	} {
 		pages.WriteString(testutil.ReadFile(t, "docs", name))
 	}

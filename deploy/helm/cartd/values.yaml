@@ -109,7 +109,7 @@ ingress:
 autoscaling:
   enabled: false
   minReplicas: 3
-  # More than six nodes exceed PostgreSQL's default max_connections; see docs/deployment.md#connections.
+  # More than six nodes exceed PostgreSQL's default max_connections; see docs/postgresql.md#connections.
   maxReplicas: 9
   targetCPUUtilization: 60 # percent of the CPU request
 
