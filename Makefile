@@ -270,7 +270,7 @@ peers-check: ## test the benchmarks' baseline services, and count the calls to t
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/example -v -example.only '$(ONLY)'
 
-guide-check: ## build the Django shop of docs/first-shop.md, and buy with its test bank and a fake of Stripe (Django, Stripe's library)
+guide-check: ## build the Django shop of docs/first-shop.md and docs/stripe.md, and buy with its test bank and a fake of Stripe (Django, Stripe's library)
 	@$(RELEASE) ./test/guide
 
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)
@@ -334,7 +334,7 @@ bench: ## run the benchmarks that match BENCH in PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,release,latest,zones,cold,wal,saves (Linux, PostgreSQL, Redis for mix)
+bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,latest,zones,cold,wal,saves (Linux, PostgreSQL, Redis for mix)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-nodes: ROUNDS = 4
@@ -361,7 +361,7 @@ bench-holds: ## compare sales that all want one limited product with sales witho
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkHolds$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-ledger: DURATION ?= 20s
-bench-ledger: ## compare the ledger's CPU time per sale with 0.4.0, and on 12 nodes with 3, in ROUNDS rounds of DURATION (20s) at SALES (25) per second; STATEMENTS=1 lists them (Linux, PostgreSQL)
+bench-ledger: ## compare the ledger's CPU time per sale with the latest release, and on 12 nodes with 3, in ROUNDS rounds of DURATION (20s) at SALES (25) per second; STATEMENTS=1 lists them (Linux, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkLedger$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) $(SALES:%=-bench.sales %) $(STATEMENTS:%=-bench.statements)
 
 bench-email: ## find a guest by email among 1,000,000 carts and as many checkouts (Linux, PostgreSQL)

@@ -16,6 +16,10 @@
 // transaction contains "LIMIT @name". Statements on the path of a sale therefore look up rows with subqueries on a key
 // instead of joins, and offer the planner no other index.
 //
+// No statement dominates the cost of a sale, and some savings are not worth their price. Each statement checks the checkout's
+// state itself, because a single check would abort the transaction on an ordinary retry. A delivered webhook is recorded at
+// once, because waiting for the next poll would cause more duplicates after a crash.
+//
 // Lost data is recovered by an idempotent join, either from a backup ([Ledger.Join]) or from the recent sales that a
 // node keeps in memory ([Retained]). [Ledger.Audit] detects a loss that needs a backup.
 package sqlledger
