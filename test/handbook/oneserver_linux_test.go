@@ -35,13 +35,16 @@ func TestHandbookOneServer(t *testing.T) {
 	scenarios := []handbook.Scenario{
 		{Name: "caddy", Sections: append([]string{"With Caddy"}, common...), Run: oneServerWith(serveWithCaddy)},
 		{Name: "nginx", Sections: append([]string{"With nginx"}, common...), Run: oneServerWith(serveWithNginx)},
+		{Name: "agents-caddy", Run: agentsWith(serveWithCaddy)},
+		{Name: "agents-nginx", Run: agentsWith(serveWithNginx)},
+		{Name: "traffic-limit", Run: limitTotalTraffic},
 	}
 	page := readPage(t, "one-server.md")
 	page.Covered(t, scenarios...)
 	kept := regexp.MustCompile(`KEEP_BACKUPS=(\d+)`).FindStringSubmatch(testutil.ReadFile(t, "deploy/package/cartd-backup.service"))[1]
 	page.Says(t, "Back up", "newest "+kept)
 	readPage(t, "backup.md").Says(t, "Backing up a data directory", "newest "+kept)
-	followIsolated(t, page, scenarios...)
+	followIsolated(t, readPage(t, "one-server.md", "agents.md", "overload.md"), scenarios...)
 }
 
 func TestHandbookCluster(t *testing.T) {
@@ -158,8 +161,9 @@ func serveWithCaddy(m *machine) {
 	}
 }
 %s {
+	%s
 	reverse_proxy %s
-}`, shopHost, backEndAddress))
+}`, shopHost, m.o.Section("Turn it on").Block("reverse_proxy"), backEndAddress))
 	m.o.Section("With Caddy").Run("Caddyfile")
 	harness.Await(m.t, "Caddy has the shop's certificate", func() bool {
 		_, code := m.o.Start("curl -s " + shopURL).Wait()
@@ -180,7 +184,8 @@ func serveWithNginx(m *machine) {
 	ssl_certificate /etc/letsencrypt/live/%[1]s/fullchain.pem;
 	ssl_certificate_key /etc/letsencrypt/live/%[1]s/privkey.pem;
 	location / { proxy_pass http://%s; }
-}`, shopHost, backEndAddress))
+	%s
+}`, shopHost, backEndAddress, m.o.Section("Turn it on").Block("proxy_pass")))
 	m.o.StandIn("certbot", func(args ...string) error {
 		if !strings.Contains(strings.Join(args, " "), "-d "+cartsHost+" ") {
 			return errors.New("the certificate is not for cartd's host")

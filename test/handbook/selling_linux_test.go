@@ -107,7 +107,8 @@ func exportAndErase(t *testing.T, o *handbook.Operator) {
 	if listed := o.Section("From the command line").Run("cartd checkouts list"); !strings.Contains(listed, "4711 <ada@example.com>") {
 		t.Errorf("the lists do not show the customer id:\n%s", listed)
 	}
-	o.Section("Erase a customer").Run("cartd customers erase")
+	o.Section("Erase a customer").Run("--dry-run")
+	o.Section("Erase a customer").Run("cartd customers erase 4711\n")
 	confirm := filepath.Join(o.Dir, "confirm.sh") // answers the prompts of all later commands
 	harness.NoError(t, os.WriteFile(confirm, []byte("exec < <(yes)\n"), 0o600))
 	o.Set("BASH_ENV", confirm)

@@ -67,7 +67,7 @@ persistence:
   storageClass: "" # empty for the cluster's default
 
 # What to do with a pod that would make the spread uneven: DoNotSchedule or ScheduleAnyway.
-# DoNotSchedule can leave a restarted pod pending; see "Zones" in docs/kubernetes.md.
+# DoNotSchedule can leave a restarted pod pending; see "A pod stays pending" in docs/reference/deployment.md.
 spread:
   hosts: DoNotSchedule
   zones: ScheduleAnyway
