@@ -79,7 +79,9 @@ func (in *incident) startDatabase(s *harness.Site) {
 		s.Server.Restart(in.t)
 		return nil
 	})
-	in.Inline("pg_isready …").Succeeds()
+	const noResponse = 2 // the exit code of pg_isready
+	in.Shows(in.Inline("pg_isready …").Exits(noResponse), "no response")
+	in.Inline("systemctl restart postgresql").Succeeds()
 }
 
 // holdTransaction runs statement in a transaction that it leaves open, like a forgotten session. It returns the
