@@ -322,6 +322,12 @@ func TestRelayedRoutes(t *testing.T) {
 			for i, s := range []*shop{m.shop, other} {
 				c := m.cartScene()
 				r := c.request(route, m.credentialsFor(route, c)...)
+				if route == "POST "+handoffRoute { // a scene's cart is not an agent's
+					ref := m.agent().create("").ref()
+					c.ID = ref.Cart.String()
+					r = httptest.NewRequest(http.MethodPost, cartsPath+c.ID+"/handoff", nil)
+					body(`{"key":"`+ref.Key.String()+`"}`, "application/json", false)(r)
+				}
 				r.Header.Set("X-Request-Id", "one")
 				vary(r)
 				answers[i] = s.send(r)
