@@ -34,6 +34,19 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
+// endSessions terminates the store's sessions, and waits until they have exited. Until then a pooler can hand out one dying
+// connection after another, which the store rightly takes for an outage.
+func endSessions(t *testing.T, url string) {
+	t.Helper()
+	execute(t, url, `DO $$
+		DECLARE
+			pids int[] := ARRAY(SELECT pid FROM pg_stat_activity WHERE application_name = 'cartd');
+		BEGIN
+			PERFORM pg_terminate_backend(pid) FROM unnest(pids) AS pid;
+			PERFORM pg_terminate_backend(pid, 20000) FROM unnest(pids) AS pid;
+		END $$`)
+}
+
 // TestReadOnlyForAWhile makes the database read-only, as providers do when its disk is nearly full. Reads must
 // continue, reconnection attempts must be rate-limited, and commits must succeed once it is writable again.
 func TestReadOnlyForAWhile(t *testing.T) {
@@ -56,7 +69,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			execute(t, server.URL, "ALTER "+change.of+" SET default_transaction_read_only = on")
 			execute(t, server.URL, "SELECT pg_reload_conf()")
 			if change.of != "SYSTEM" {
-				execute(t, server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cartd'")
+				endSessions(t, server.URL)
 			}
 			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []store.Change{first}), errNoWrites) })
 			connections, begin := direct.connections(), time.Now()
