@@ -153,7 +153,7 @@ for (const currency of [undefined, 'EUR']) {
     await cart.refresh();
     await assert.rejects(unsent, hasProblem('cart-not-found'));
     assert.deepEqual([cart.key, cart.current.customer_id, cart.current.email, cart.current.total_quantity], [undefined, undefined, undefined, 0]);
-    assert.doesNotMatch(stored(options.store), /ada[-@"]|MUG/);
+    assert.doesNotMatch(stored(options.store), /ada(@|-EUR|-undefined)|"ada\\?"|"MUG\\?"/); // random ids can contain "ada-" and "MUG"
   });
 }
 

@@ -154,7 +154,7 @@ test('an offline add survives a login by the server, and a logout leaves nothing
       target.result.transaction('keyval').objectStore('keyval').getAll().onsuccess = ({ target }) => resolve(JSON.stringify(target.result));
     };
   }));
-  assert.doesNotMatch(stored, /"ada|MUG/);
+  assert.doesNotMatch(stored, /"ada(?![\da-f]{5}-)|"MUG\\?"/); // a UUID can start with "ada", and a token can contain "MUG"
 });
 
 test('the first command joins a cart that a form created meanwhile', async (t) => {
