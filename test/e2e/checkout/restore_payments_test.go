@@ -46,7 +46,7 @@ func TestBackupCarriesWatches(t *testing.T) {
 			_, orders := provider.Books()
 			return orders[strings.TrimPrefix(pending, "/v1/checkouts/")] == pendingPage
 		})
-		harness.Await(t, "the older refund is left to staff", func() bool { return strings.Contains(p.Output(), "the ledger may have lost its sale") })
+		harness.Await(t, "the older refund is left to staff", func() bool { return strings.Contains(p.Output(), "withholding the refund of a payment") })
 		p.MustDo("POST", older+"/settle", "")
 
 		newer, newerPage := startTransfer(t, p)
