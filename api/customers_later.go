@@ -45,7 +45,7 @@ func (s *Server) laterIDs(ctx context.Context, customer string) ([]string, error
 // purged, but a shop may have no ledger, and a merge does not wait for its record.
 func (s *Server) mergeTargets(ctx context.Context, customer string) ([]string, error) {
 	if s.checkouts != nil {
-		recorded, err := s.checkouts.Privacy().MergeTargets(ctx, customer)
+		recorded, err := s.checkouts.MergeTargets(ctx, customer)
 		if err != nil || len(recorded) > 0 {
 			return recorded, err
 		}

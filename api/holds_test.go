@@ -164,6 +164,12 @@ func TestLedgerWithoutHoldsSellsNoLimitedProduct(t *testing.T) {
 	m.open(c).wantContains("cannot store holds").wantProblem(503, "checkout-unavailable", "")
 }
 
+// editLine sends a request for the line of a SKU, as another tab would.
+func (m *pricedShop) editLine(c scene, method, sku, body string, headers ...string) {
+	m.t.Helper()
+	m.do(method, c.path+"/line-items/"+lineID(sku).String(), body, headers...).want(200)
+}
+
 // A sale cannot end the price of a product that the catalog lacks: it may be the regular price, and a line without a price
 // is left out of the subtotal. A shop makes such a price one-time with a hold, or by listing the product.
 func TestOneTimePrice(t *testing.T) {

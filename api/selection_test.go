@@ -88,7 +88,9 @@ func TestUnselectedLinesAreNotChecked(t *testing.T) {
 
 func TestQuoteEndpointSeesTheSelection(t *testing.T) {
 	m, c := openTwoLines(t)
-	m.quoteWith(flatTotal)
+	m.quoteWith(func(v *rules.View) (quote.Response, error) { // every selection costs 1000
+		return quote.Response{Adjustments: []quote.Adjustment{{Type: quote.Fee, Amount: 1000 - v.Subtotal}}}, nil
+	})
 	for _, body := range []string{"", only("A"), only("B", "A")} {
 		id := m.askQuote(c, body).wantContains(`"total":` + eur(1000)).quotedCart().Quote.ID
 		m.askQuote(c, only("B")).wantContains(`"total":` + eur(1000))
@@ -116,7 +118,7 @@ func TestBadSelectionNeverMeansAllLines(t *testing.T) {
 	m.add(c, `{"sku":"C","unit_price":`+eur(1)+`}`, m.storefront...)
 	m.openWith(c, only("C"), c.credentials...).want(409) // added after the context
 	m.do("DELETE", c.path+"/line-items/"+lineID("B").String(), "", c.credentials...).want(200)
-	m.openWith(c, only("A"), c.credentials...).want(409) // without a quote_id, the checksum covers B
+	m.openWith(c, only("A"), c.credentials...).want(409) // the checksum covers B
 	c.seen = m.do("DELETE", c.path+"/line-items", "", c.credentials...).want(200).header.Get("Cart-Context")
 	m.openWith(c, only("A"), c.credentials...).want(409)
 	m.do("GET", checkoutsRoute, "", m.admin...).wantContains(`"checkouts":[]`)
@@ -206,125 +208,4 @@ func TestSelectionsPricesAndInvoiceDataWaitForAllNodes(t *testing.T) {
 	waits("PATCH", "", `{"shipping_address":{"country":"DE","tax_id":"DE1"}}`, 200)
 	waits("PATCH", "", `{"billing_address":{"country":"DE","tax_id":"DE1"}}`, 200)
 	waits("POST", "/checkout", "", 201)
-}
-
-// quotedOpening quotes some lines, and returns the body of the opening that confirms this quote.
-func (m *pricedShop) quotedOpening(c *scene, skus ...string) string {
-	m.t.Helper()
-	quoted := m.askQuote(*c, only(skus...))
-	c.seen = quoted.header.Get("Cart-Context")
-	return `{"quote_id":"` + *quoted.quotedCart().Quote.ID + `",` + selecting(skus...) + `}`
-}
-
-// editLine sends a request for the line of a SKU, as another tab would.
-func (m *pricedShop) editLine(c scene, method, sku, body string, headers ...string) {
-	m.t.Helper()
-	m.do(method, c.path+"/line-items/"+lineID(sku).String(), body, headers...).want(200)
-}
-
-func (m *pricedShop) buyLines(c scene, skus ...string) {
-	m.t.Helper()
-	body := m.quotedOpening(&c, skus...)
-	c.checkout = m.openWith(c, body, c.credentials...).want(201).checkout().ID
-	m.complete(c, "").want(200)
-}
-
-func TestQuotedSelectionIgnoresOtherLines(t *testing.T) {
-	for name, change := range map[string]func(*pricedShop, scene){
-		"removed": func(m *pricedShop, c scene) { m.editLine(c, "DELETE", "B", "", c.credentials...) },
-		"set":     func(m *pricedShop, c scene) { m.editLine(c, "PATCH", "B", `{"quantity":5}`, c.credentials...) },
-		"repriced": func(m *pricedShop, c scene) {
-			m.editLine(c, "PATCH", "B", `{"unit_price":`+eur(7)+`}`, m.storefront...)
-		},
-		"sold": func(m *pricedShop, c scene) { m.buyLines(c, "B") },
-	} {
-		for _, owner := range []string{"guest", "customer"} {
-			t.Run(name+"/"+owner, func(t *testing.T) {
-				m, c := openTwoLines(t)
-				if owner == "customer" {
-					c = m.customerScene()
-					m.add(c, `{"sku":"B"}`, c.credentials...)
-				}
-				body := m.quotedOpening(&c, "A")
-				change(m, c)
-				m.add(c, `{"sku":"A"}`, c.credentials...) // not seen, so not sold
-
-				m.open(c).wantProblem(409, "checkout-conflict", "")
-				m.openWith(c, only("A"), c.credentials...).wantProblem(409, "checkout-conflict", "")
-				c.checkout = m.openWith(c, body, c.credentials...).want(201).checkout().ID
-				m.openWith(c, body, c.credentials...).want(200).wantContains(c.checkout)
-				m.complete(c, "").want(200).wantContains(selecting("A"), `"total_quantity":1`, `"total":`+eur(100))
-				m.openWith(c, body, c.credentials...).wantProblem(409, "checkout-conflict", "")
-			})
-		}
-	}
-}
-
-// Every selection has the same total here, so only the lines and codes can cause the conflict.
-func TestQuotedSelectionMustBeUnchanged(t *testing.T) {
-	for name, change := range map[string]func(m *pricedShop, c scene, firstUnit string){
-		"removed": func(m *pricedShop, c scene, _ string) { m.editLine(c, "DELETE", "A", "", c.credentials...) },
-		"set": func(m *pricedShop, c scene, _ string) {
-			m.editLine(c, "PATCH", "A", `{"quantity":2}`, c.credentials...)
-		},
-		"repriced": func(m *pricedShop, c scene, _ string) {
-			m.editLine(c, "PATCH", "A", `{"unit_price":`+eur(7)+`}`, m.storefront...)
-		},
-		"partly removed": func(m *pricedShop, c scene, firstUnit string) {
-			m.editLine(c, "DELETE", "A", "", slices.Concat(c.credentials, []string{"Cart-Context", firstUnit})...)
-		},
-		"code used by another sale": func(m *pricedShop, c scene, _ string) { m.buyLines(c, "B") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			m, c := openTwoLines(t)
-			m.quoteWith(flatTotal)
-			firstUnit := c.seen
-			m.add(c, `{"sku":"A"}`, c.credentials...)
-			m.do("PUT", c.path+"/discount-codes/SPRING", "", c.credentials...).want(200)
-			body := m.quotedOpening(&c, "A")
-			change(m, c, firstUnit)
-			m.openWith(c, body, c.credentials...).wantProblem(409, "checkout-conflict", "")
-		})
-	}
-}
-
-// flatTotal makes every selection cost 1000.
-func flatTotal(v *rules.View) (quote.Response, error) {
-	return quote.Response{Adjustments: []quote.Adjustment{{Type: quote.Fee, Amount: 1000 - v.Subtotal}}}, nil
-}
-
-func TestQuotedSelectionStillChecksTheTotal(t *testing.T) {
-	m, c := openTwoLines(t)
-	body := m.quotedOpening(&c, "A")
-	m.editLine(c, "DELETE", "B", "", c.credentials...)
-	m.quoteWith(flatTotal)
-	m.openWith(c, body, c.credentials...).wantProblem(409, "checkout-conflict", "")
-}
-
-// Release 0.5.0 accepted a quote's ID for other quantities at the same total, if the context had shown them.
-func TestQuoteIDOfASelectionIsNoStricter(t *testing.T) {
-	m, c := openTwoLines(t)
-	m.quoteWith(flatTotal)
-	body := m.quotedOpening(&c, "A")
-	c.seen = m.add(c, `{"sku":"A"}`, c.credentials...)
-	m.openWith(c, body, c.credentials...).want(201).wantContains(`"total_quantity":2`)
-	m.openWith(c, `{"quote_id":".",`+selecting("A")+`}`, c.credentials...).wantProblem(409, "checkout-conflict", "")
-}
-
-func TestQuoteIDOfASelectionDuringAnUpgrade(t *testing.T) {
-	var known atomic.Uint64
-	m, c := openTwoLines(t, func(_ *Options, o *cart.Options) {
-		known.Store(wire.Launch)
-		o.Wire = known.Load
-	})
-	older := m.quotedOpening(&c, "A")
-	known.Store(wire.QuotedLines)
-	newer := m.quotedOpening(&c, "A")
-	if older == newer {
-		t.Errorf("an older node would reject %s", older)
-	}
-	m.openWith(c, older, c.credentials...).want(201)
-	m.editLine(c, "DELETE", "B", "", c.credentials...)
-	m.openWith(c, older, c.credentials...).wantProblem(409, "checkout-conflict", "")
-	m.openWith(c, newer, c.credentials...).want(200)
 }

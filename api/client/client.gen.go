@@ -1874,9 +1874,7 @@ type ClientInterface interface {
 	// `pricing-unavailable`.
 	//
 	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-	// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
-	// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
-	// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
+	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
 	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 	// is true of all lines.
@@ -2437,9 +2435,7 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // `pricing-unavailable`.
 //
 // With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
-// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
-// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
+// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
 //
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 // is true of all lines.
@@ -4465,9 +4461,7 @@ type ClientWithResponsesInterface interface {
 	// `pricing-unavailable`.
 	//
 	// With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-	// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
-	// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
-	// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
+	// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
 	//
 	// Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 	// is true of all lines.
@@ -5624,9 +5618,7 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // `pricing-unavailable`.
 //
 // With `line_item_ids`, the offer has only those lines, and completing the checkout leaves the others in the cart. The
-// response is a 409 if the context did not show one of them. Send the `id` of a quote for the same lines as `quote_id`,
-// so that changes to other lines do not matter. Without it, or if the discount codes have changed too, the response is
-// also a 409 if another line was removed, sold, set to a quantity or repriced since the context.
+// response is a 409 if the context did not show one of them, or if any line of the cart was removed or repriced since.
 //
 // Lines priced by a back end keep their price, but count toward the catalog's `sales_limit`. With `--keep-prices`, that
 // is true of all lines.

@@ -30,7 +30,6 @@ type OpenRequest struct {
 	PrivateMetadata []rules.Pair
 
 	// QuoteID is the ID of the quote that the shopper saw, or empty. Unlike ExpectedTotal, it does not cover Adjustments.
-	// With a Selection, it also lets the checkout open after other lines were removed, sold or repriced.
 	QuoteID string
 	// Holds may be set only by a trusted caller. They are added to those of the catalog and the quote endpoint.
 	Holds []hold.Hold
@@ -131,8 +130,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*draft, error) {
 	}
 	d := &draft{state: state, view: rules.View{Selection: q.Selection}}
 	d.Selected = q.Selection != nil
-	wasQuoted := func(offer *rules.View) bool { return s.quotes.WasQuoted(offer, q.QuoteID) }
-	d.Offer, d.claim, err = d.view.ReadQuotedOffer(q.Cart, state, q.Context, q.Access.Trusted, s.carts.Limits(), wasQuoted)
+	d.Offer, d.claim, err = d.view.ReadOffer(q.Cart, state, q.Context, q.Access.Trusted, s.carts.Limits())
 	if hasReason(err, Conflict) {
 		err = &ConflictError{Err: err, Cart: state}
 	}

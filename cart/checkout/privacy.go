@@ -12,20 +12,14 @@ import (
 // Privacy returns the operations that export and erase a person's data. They do not check access.
 func (s *Service) Privacy() privacy.Checkouts { return privacyService{s} }
 
-// privacyService adapts a Service to [privacy.Checkouts], where its methods are documented.
-type privacyService struct{ s *Service }
-
-func (p privacyService) RecordMerge(ctx context.Context, from, into string) (saved bool) {
-	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()})
-}
-
-func (p privacyService) MergeTargets(ctx context.Context, customer string) (targets []string, err error) {
-	defer p.s.counts.countOutcome(&err)
-	if err := p.s.flushMerges(ctx); err != nil {
+// MergeTargets returns the ids that a customer was merged into directly, oldest merge first. It does not check access.
+func (s *Service) MergeTargets(ctx context.Context, customer string) (targets []string, err error) {
+	defer s.counts.countOutcome(&err)
+	if err := s.flushMerges(ctx); err != nil {
 		return nil, err
 	}
-	err = p.s.callLedger(ctx, p.s.timeout, func(ctx context.Context) error {
-		merges, err := p.s.ledger.Merges(ctx, customer)
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		merges, err := s.ledger.Merges(ctx, customer)
 		for _, m := range merges {
 			if m.From == customer {
 				targets = append(targets, m.Into)
@@ -34,6 +28,13 @@ func (p privacyService) MergeTargets(ctx context.Context, customer string) (targ
 		return err
 	})
 	return targets, err
+}
+
+// privacyService adapts a Service to [privacy.Checkouts], where its methods are documented.
+type privacyService struct{ s *Service }
+
+func (p privacyService) RecordMerge(ctx context.Context, from, into string) (saved bool) {
+	return p.s.recordOrQueueMerge(ctx, privacy.Merge{From: from, Into: into, At: p.s.now()})
 }
 
 func (p privacyService) EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (privacy.Erasure, error) {

@@ -19,57 +19,18 @@ func (s *Service) identify(q *Quote, v *rules.View, total int64, adjustments []A
 		return
 	}
 	q.ID = idOf(v, total, q.Repriced, "")
-	if codes := codeAmounts(adjustments); codes != "" {
-		q.otherID = idOf(v, total, q.Repriced, codes)
-		if s.allKnow(wire.Launch) {
-			q.ID, q.otherID = q.otherID, q.ID
-		}
+	codes := codeAmounts(adjustments)
+	if codes == "" {
+		return
 	}
-	if v.Selection != nil && s.allKnow(wire.QuotedLines) {
-		q.ID += suffixSeparator + selectionChecksum(v)
+	q.otherID = idOf(v, total, q.Repriced, codes)
+	if s.allKnow(wire.Launch) {
+		q.ID, q.otherID = q.otherID, q.ID
 	}
 }
 
 // HasID reports whether a node may have issued id for this quote. The IDs of release 0.4.0 do not cover the amounts of codes.
-func (q *Quote) HasID(id string) bool {
-	named, _, _ := strings.Cut(id, suffixSeparator)
-	own, _, _ := strings.Cut(q.ID, suffixSeparator)
-	return named != "" && (named == own || named == q.otherID)
-}
-
-// suffixSeparator precedes the checksum at the end of a selection's ID. A context has one checksum for all lines, so it cannot
-// show that the selected lines are unchanged once another line has changed. The suffix can. [Quote.HasID] ignores it, so it
-// never causes a conflict.
-const suffixSeparator = "."
-
-// WasQuoted reports whether id is from a quote for a selection with exactly the lines, quantities, prices and discount codes
-// of offer. It does not check the terms that [Quote.HasID] checks.
-func (*Service) WasQuoted(offer *rules.View, id string) bool {
-	_, checksum, ok := strings.Cut(id, suffixSeparator)
-	return ok && checksum == selectionChecksum(offer)
-}
-
-// selectionChecksum hashes the lines and discount codes of v. The codes count because the sale of another line uses them up,
-// and a back end may have based its adjustments on them.
-func selectionChecksum(v *rules.View) string {
-	var lines []string
-	for _, l := range v.Lines {
-		price := "none"
-		if l.HasPrice {
-			price = strconv.FormatInt(l.UnitPrice, 10)
-		}
-		lines = append(lines, l.ID.String()+"="+strconv.FormatInt(l.Quantity, 10)+"*"+price)
-	}
-	slices.Sort(lines) // regions may not agree on the line order yet
-
-	var terms idFields
-	terms.add("cart", v.ID.String())
-	terms.add("lines", strings.Join(lines, ","))
-	for _, code := range v.Codes {
-		terms.add("code", code)
-	}
-	return terms.hash()
-}
+func (q *Quote) HasID(id string) bool { return id != "" && (id == q.ID || id == q.otherID) }
 
 // codeAmounts encodes the sum of each code's adjustments. The total does not imply them: it stays 0 while a gift card pays.
 func codeAmounts(adjustments []Adjustment) string {
@@ -114,16 +75,13 @@ func idOf(v *rules.View, total int64, repriced []rules.LineView, codes string) s
 	terms.add("line_item_ids", selectionKey(selectedLines(v)))
 	terms.addPrices(repriced)
 	terms.add("codes", codes)
-	return terms.hash()
+
+	sum := sha256.Sum256(terms)
+	return base64.RawURLEncoding.EncodeToString(sum[:idSize])
 }
 
 // idFields is a sequence of names and values, each preceded by its length as a uvarint.
 type idFields []byte
-
-func (f *idFields) hash() string {
-	sum := sha256.Sum256(*f)
-	return base64.RawURLEncoding.EncodeToString(sum[:idSize])
-}
 
 // add appends a field, unless its value is empty.
 func (f *idFields) add(name, value string) {

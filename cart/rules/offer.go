@@ -72,28 +72,19 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 // If v has a selection, the offer and the claim cover only those lines, and c must have shown each of them. The other lines
 // must also be as shown, because a context has one checksum for all.
 func (v *View) ReadOffer(id ID, s *State, c *Context, trusted bool, limits Limits) (Offer, Claim, error) {
-	return v.ReadQuotedOffer(id, s, c, trusted, limits, func(*View) bool { return false })
-}
-
-// ReadQuotedOffer is like [View.ReadOffer], but the lines outside a selection may have changed if wasQuoted reports that the
-// client was shown exactly the lines, quantities, prices and discount codes of the offer's view.
-func (v *View) ReadQuotedOffer(id ID, s *State, c *Context, trusted bool, limits Limits, wasQuoted func(*View) bool) (Offer, Claim, error) {
 	if v.Selection == nil && c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
 	}
 	seen := restrictTo(s, c.vector(s))
 	v.readAll(id, seen, limits)
-	asShown, complete := c.shows(v, s), true
-	if v.Selection != nil {
-		v.Read(id, seen, limits)
-		asShown = asShown || wasQuoted(v)
-		complete = len(v.Lines) > 0 && len(v.Lines) == len(lineSet(v.Selection))
-	}
-	if !asShown {
+	if !c.shows(v, s) {
 		return Offer{}, Claim{}, errNotAsShown
 	}
-	if !complete {
-		return Offer{}, Claim{}, errSelectionNotShown
+	if v.Selection != nil {
+		v.Read(id, seen, limits)
+		if len(v.Lines) == 0 || len(v.Lines) < len(lineSet(v.Selection)) {
+			return Offer{}, Claim{}, errSelectionNotShown
+		}
 	}
 	if !trusted && exceedsOwnPrice(v, s) {
 		return Offer{}, Claim{}, errNotAsShown

@@ -24,6 +24,3 @@ const Payments = 7
 
 // Agents is the first version whose nodes serve shopping agents, and accept the tokens that shoppers claim from them.
 const Agents = 7
-
-// QuotedLines is the first version whose nodes accept a quote id that ends with a checksum of the selected lines.
-const QuotedLines = 7

@@ -67,9 +67,6 @@ type Checkouts interface {
 	// unavailable, it retries in the background. It reports whether the record would survive a crash.
 	RecordMerge(ctx context.Context, from, into string) (saved bool)
 
-	// MergeTargets returns the ids that a customer was merged into directly, oldest merge first.
-	MergeTargets(ctx context.Context, customer string) ([]string, error)
-
 	// EraseCustomer erases a customer, and the ids that were merged into that customer. With options, the checkouts that can
 	// no longer be completed also lose their line options. After an error, the caller must repeat the call.
 	EraseCustomer(ctx context.Context, customer string, options bool, want store.Durability) (Erasure, error)
