@@ -2,12 +2,10 @@ package handbook
 
 import (
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/handbook"
 	"cartd/test/internal/harness"
 )
@@ -19,15 +17,8 @@ var packagedBackup = handbook.Scenario{
 }
 
 func TestHandbookBackupAfterInit(t *testing.T) {
-	testutil.SkipUnlessRelease(t)
 	t.Parallel()
-	if !isIsolated() {
-		rerunIsolated(t)
-		return
-	}
-	harness.Build(t)
-	harness.NoError(t, os.Chmod(harness.Dir(), 0o755)) // the node runs as another user
-	readRunbook(t).Follow(t, packagedBackup, harness.Dir())
+	followIsolated(t, readRunbook(t), packagedBackup)
 }
 
 // restorePackagedBackup backs up a node from cartd init, whose customer key is outside its data directory. The node then
