@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"os/exec"
 	"testing"
 	"time"
 
@@ -14,22 +15,42 @@ import (
 // turnsPerRound is how many seconds of load each system gets in a round of alternate.
 const turnsPerRound = 10
 
-// measureAgainstLatest compares the CPU time of keyedMix on a region and its database with that of the latest release. The
-// builds take turns of one second, so that both meet the same machine. A build's background work counts even if it falls
-// into the other's turn.
+// measureAgainstLatest compares CPU time with that of the latest release: of keyedMix on a region and its database, and of
+// adds on one node. The builds take turns of one second, so that both meet the same machine. A build's background work
+// counts even if it falls into the other's turn.
 func measureAgainstLatest(b *testing.B, res *results) {
 	latest := released.Latest()
-	ratio := measurement{name: "keyed mix, three nodes on PostgreSQL vs. release " + latest.Version + ": CPU time", unit: "×", limit: 1.05}
 	current, _ := harness.Build(b)
 	previous := latest.Program(b)
-	var ofRelease []float64
-	for range *benchRounds {
-		perRequest := alternate(b, keyedMix, startRegionOf(b, previous), startRegionOf(b, current))
-		ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
-		ofRelease = append(ofRelease, perRequest[0])
+	comparisons := []struct {
+		name  string
+		do    call
+		start func(b *testing.B, program string) system
+	}{
+		{"keyed mix, three nodes on PostgreSQL", keyedMix, startRegionOf},
+		{"durable add, one node on SQLite", addToCart, startNodeOf},
 	}
-	ratio.baseline = harness.SpreadOf(ofRelease).Text(" µs")
-	res.measurements = append(res.measurements, ratio)
+	for _, c := range comparisons {
+		ratio := measurement{name: c.name + " vs. release " + latest.Version + ": CPU time", unit: "×", limit: 1.05}
+		var ofRelease []float64
+		for range *benchRounds {
+			perRequest := alternate(b, c.do, c.start(b, previous), c.start(b, current))
+			ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
+			ofRelease = append(ofRelease, perRequest[0])
+		}
+		ratio.baseline = harness.SpreadOf(ofRelease).Text(" µs")
+		res.measurements = append(res.measurements, ratio)
+	}
+}
+
+// startNodeOf starts one node of any build on SQLite.
+func startNodeOf(b *testing.B, program string) system {
+	args := append(harness.ServeArgs(), "--data-dir", b.TempDir())
+	node := harness.LaunchCommand(b, exec.Command(program, args...))
+	if node.API == "" {
+		b.Fatalf("cartd did not start:\n%s", node.Output())
+	}
+	return serving(node)
 }
 
 // startRegionOf starts three nodes of any build on a new database.
