@@ -217,9 +217,24 @@ func (c *customer) checkCart(n *node) (checker, problem string) {
 // It reads the database directly, because asking a process could itself trigger the erasure.
 func (c *customer) unerasedIn(d *database) string {
 	for _, guest := range c.guests {
-		if state := d.last(guest.id).state; guest.merged && state != nil && !state.Erased && c.world.plan.shared {
+		state := d.last(guest.id).state
+		remains := guest.merged && state != nil && !state.Erased && c.world.plan.shared
+		switch {
+		case !remains:
+		case c.ownsAfterReturn(d, guest.id, state):
+			c.world.count["guest carts of returned customers"]++
+		default:
 			return fmt.Sprintf("%s still has the erased customer's guest cart %v", d.name, guest.id)
 		}
 	}
 	return ""
+}
+
+// ownsAfterReturn reports whether a guest cart belongs to the cart that the customer got after the erasure. During a
+// partition, one guest cart can be merged into both the erased cart and the new one, and the later merge wins.
+func (c *customer) ownsAfterReturn(d *database, guest rules.ID, state *rules.State) bool {
+	newCart := customerKey.CartID(c.name, "EUR", 1)
+	into, _ := rules.MergedInto(state)
+	target := d.last(newCart).state
+	return into == newCart && target != nil && slices.Contains(rules.Guests(target, time.Time{}), guest)
 }

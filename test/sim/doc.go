@@ -121,8 +121,9 @@
 // logged in, and one of them may be erased. Months may then pass, during which their carts either expire and are
 // purged, or stay alive in a region that is cut off. In other runs, a late write meets its cart's merge only in the
 // databases. Finally, one region's database is restored from a backup. After each phase, every node must return each
-// acknowledged add exactly once, and nothing that was removed, erased or expired. Carts share shards in this test, so a
-// seed may not replay exactly.
+// acknowledged add exactly once, and nothing that was removed, erased or expired. An erased customer's guest carts must be
+// erased too, unless the customer has returned and merged them into the new cart; see exceptions_test.go. Carts share
+// shards in this test, so a seed may not replay exactly.
 //
 // # Scaling
 //

@@ -1,9 +1,13 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
+
+	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // These scripted cases show why the checkers need their exceptions, and that the counters notice them.
@@ -70,5 +74,59 @@ func TestRecoveryIsLeftToLeaders(t *testing.T) {
 	})
 	if sum["recoveries left to leaders"] == 0 {
 		t.Error("the exception for recoveries never applied")
+	}
+}
+
+// A region that has not seen an erasure merges a guest cart into the erased cart. The customer then returns in another
+// region with the same guest cart, which may stay until the next erasure.
+func TestGuestCartFollowsReturnedCustomer(t *testing.T) {
+	sum := simulateScript(t, "2", func(w *world) {
+		w.addCustomers()
+		w.bootAll()
+		bob := w.customers[1]
+		bob.add(bob.customerCart())
+		bob.createGuestCart()
+		guest := bob.guests[0]
+		w.awaitHealthy()
+
+		succeedIn := func(r *region, do func(context.Context, *cart.Service) error) {
+			if !w.until(saveTimeout, func() bool { return w.runRequest(r.live()[0], do) == nil }) {
+				w.fail("liveness", "a request to %s keeps failing", r.live()[0].name())
+			}
+		}
+		erase := func(ctx context.Context, s *cart.Service) error {
+			_, err := s.EraseCustomer(ctx, bob.name, store.Default)
+			return err
+		}
+		logIn := func(ctx context.Context, s *cart.Service) error {
+			_, err := s.Merge(ctx, cart.MergeRequest{Customer: bob.name, Guest: guest.id, Token: guest.access.Token})
+			return err
+		}
+		informed, uninformed := w.regions[0], w.regions[1]
+		w.severAll()
+		succeedIn(informed, erase)
+		succeedIn(uninformed, logIn)
+		w.sleep(time.Second, nil)
+		succeedIn(informed, logIn)
+		bob.erased, guest.login, guest.merged = true, true, true
+		w.sleep(saveTimeout, nil)
+		if problem := bob.unerasedIn(informed.database); problem != "" {
+			w.fail("resurfaced", "%s", problem)
+		}
+
+		// The other region erases the guest cart if the erasure arrives there before the second merge does.
+		w.network.severed = [maxRegions][maxRegions]bool{}
+		w.audit("the return")
+
+		succeedIn(informed, erase)
+		w.audit("the second erasure")
+		for _, d := range w.databases() {
+			if !d.last(guest.id).state.Erased {
+				w.fail("resurfaced", "%s has the guest cart after the second erasure", d.name)
+			}
+		}
+	})
+	if sum["guest carts of returned customers"] == 0 {
+		t.Error("the exception for returned customers never applied")
 	}
 }
