@@ -30,8 +30,10 @@ var (
 	Fourth = Release{Version: "0.4.0", Commit: "b3fa6d2", MaxWire: 5}
 	// Fifth adds zones, availability, the search by a payment's reference, quote ids that cover codes, and queued files.
 	Fifth = Release{Version: "0.5.0", Commit: "5c6cc4a", MaxWire: 6}
+	// Sixth adds the payment endpoint, shopping agents, and searches for a cart during a database outage.
+	Sixth = Release{Version: "0.6.0", Commit: "59b1bdc", MaxWire: 7}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth}
 )
 
 // Latest returns the newest release, which is the one before this build.
