@@ -109,20 +109,30 @@ export function enqueue(state: State, drafts: Draft[]): State {
  */
 export const expired = (entry: Entry) => !recent(entry) || entry.replays.length >= maxOperations;
 
-/**
- * Returns up to `limit` commands from the head of the queue that can share a request, with the replays that must
- * precede them and the context to send. Adds can be sent with any context.
- */
-export function nextBatch(queue: Entry[], limit: number): [replays: Command[], commands: Command[], context?: string] {
+/** Commands that can share a request. */
+export interface Batch {
+  /** The acknowledged commands that must precede `commands`. */
+  replays: Command[];
+  commands: Command[];
+  /** The context that the commands need. It is undefined if all are adds, which can be sent with any context. */
+  context?: string;
+}
+
+/** Returns up to `limit` commands from the head of the queue. */
+export function nextBatch(queue: Entry[], limit: number): Batch {
   const replays = queue[0]?.replays ?? [];
   const commands: Command[] = [];
   let context: string | undefined;
   for (const entry of queue.slice(0, Math.min(limit, maxOperations - replays.length))) {
-    if (expired(entry) || (commands.length && entry.replays.length)) break;
-    if (entry.command.type !== 'add' && entry.context !== (context ??= entry.context)) break;
+    const needsOwnReplays = commands.length > 0 && entry.replays.length > 0;
+    if (expired(entry) || needsOwnReplays) break;
+    if (entry.command.type !== 'add') {
+      context ??= entry.context;
+      if (entry.context !== context) break;
+    }
     commands.push(entry.command);
   }
-  return [replays, commands, context];
+  return { replays, commands, context };
 }
 
 const quantities = (command: Command, { line_items = [] }: Partial<CurrentCart>) =>

@@ -4,11 +4,23 @@
 // needed for correctness: operation ids make each command count once, and only the first response in a round is stored.
 import {
   acknowledge, attachCart, cartReplaced, editsOf, expired, isStray, leaveCart, maxOperations, nextBatch, pendingOf, recent, reject,
-  type Change, type Edit, type Entry, type State,
+  type Batch, type Change, type Edit, type Entry, type State,
 } from './queue.js';
 import { backoff, bodyOf, contextOf, errorOf, withJitter, type CartRequest, type Failure, type Requester } from './request.js';
 import { withLock } from './store.js';
 import type { Cart, Command, Problem, Snapshot } from './types.js';
+
+/**
+ * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
+ * a backup is restored.
+ */
+const contextAttempts = 5;
+
+/** The number of consecutive rejections by a proxy after which the sender checks whether a command is the cause. */
+const proxyAttempts = 3;
+
+/** The longest delay between retries without a `Retry-After`, in ms. */
+const maxBackoff = 10_000;
 
 const noCart: Problem = { type: '/problems/cart-not-found', detail: 'There is no cart.' };
 
@@ -19,6 +31,41 @@ const editRequest = ({ type, operation_id, code, changes }: Command): CartReques
     : { method: type === 'apply_code' ? 'PUT' : 'DELETE', operation_id, path: `/discount-codes/${encodeURIComponent(code!)}` };
 
 const operationsRequest = (operations: Command[]): CartRequest => ({ method: 'POST', path: '/operations', body: { operations } });
+
+/** A request of the sender, with the state that it was made from. */
+interface Attempt extends Batch {
+  state: State;
+  edit?: Edit;
+  /** The entries whose commands the request carries. */
+  sent: (Entry | Edit)[];
+  /** The request's `Cart-Context`, or '' if it has none. */
+  context: string;
+}
+
+/** Returns the request that creates the cart, changes it or reads it. */
+function requestOf({ state, edit, replays, commands }: Attempt, currency?: string): CartRequest {
+  if (!state.key) return { method: 'POST', body: { currency } };
+  if (edit) return editRequest(edit.command);
+  if (commands.length) return operationsRequest([...replays, ...commands]);
+  return { method: 'GET' };
+}
+
+/** Returns the entry that caused a rejection, if it can be identified. */
+function culpritOf({ sent, replays }: Attempt, problem: Problem): Entry | Edit | undefined {
+  if (sent.length === 1) return sent[0];
+  const operationIndex = Number(problem.errors?.[0]?.pointer.split('/')[2]);
+  return sent[operationIndex - replays.length];
+}
+
+const halfOf = (entries: unknown[]): number => Math.max(Math.floor(entries.length / 2), 1);
+
+/** Reports whether a node or a proxy could not parse a request. Its context may be the cause. */
+const isUnreadable = ({ status }: Response): boolean => status === 400 || status === 431;
+
+const isRejectedByNode = ({ status }: Response, problem: Problem): boolean => !!problem.type && status < 500 && status !== 429;
+
+const isRejectedByProxy = ({ status }: Response, problem: Problem): boolean =>
+  !problem.type && status >= 400 && status < 500 && status !== 408 && status !== 429;
 
 interface SenderOptions {
   request: Requester;
@@ -36,17 +83,6 @@ interface SenderOptions {
 }
 
 export function createSender({ request, name, currency, lazy, signal, hasCart, access, onAttempt }: SenderOptions) {
-  /**
-   * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
-   * a backup is restored.
-   */
-  const contextAttempts = 5;
-
-  /** The number of consecutive rejections by a proxy after which the sender checks whether a command is the cause. */
-  const proxyAttempts = 3;
-
-  // These are variables because the names of an object's properties would take the minified core beyond its size limit.
-
   /** Whether there may be work that the last step did not see. */
   let due = false;
   /** Whether the cart must be read again. */
@@ -58,12 +94,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   let latestEvent: Snapshot | undefined;
   /** The maximum number of commands in the next request. */
   let limit = maxOperations;
-  /** The number of consecutive steps that failed. */
-  let failures = 0;
-  /** The number of consecutive `context-unavailable` responses. */
-  let unavailable = 0;
-  /** The number of consecutive rejections by a proxy. */
-  let blocked = 0;
+  /** The numbers of consecutive failures, by kind. */
+  const streak = { failedSteps: 0, contextUnavailable: 0, proxyRejections: 0 };
   /** A context that the nodes keep rejecting. */
   let lostContext: string | undefined;
   /** The `Retry-After` in ms that the sender is waiting for, if any. */
@@ -109,81 +141,93 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       if (pending.length) await settle(state, reject(pending, noCart));
       return onAttempt(false, wantsCart ? noCart : undefined);
     }
-    return exchange(state, edit);
+    return exchange(nextAttempt(state, edit));
   };
 
-  /** Sends the next request, which creates the cart, changes it or reads it, and handles the response. */
-  const exchange = async (state: State, edit?: Edit): Promise<unknown> => {
+  const nextAttempt = (state: State, edit?: Edit): Attempt => {
     const { key, queue } = state;
-    const [replays, commands, context = state.context === lostContext ? '' : state.context] = nextBatch(key ? queue : [], limit);
-    /** The entries whose commands this request carries. */
-    const sent = key && edit ? [edit] : queue.slice(0, commands.length);
-    const next = !key ? { method: 'POST', body: { currency } }
-      : edit ? editRequest(edit.command)
-      : sent.length ? operationsRequest([...replays, ...commands])
-      : { method: 'GET' };
+    const batch = nextBatch(key ? queue : [], limit);
+    const latestContext = state.context === lostContext ? '' : state.context;
+    const sent = key && edit ? [edit] : queue.slice(0, batch.commands.length);
+    return { ...batch, state, edit, sent, context: batch.context ?? latestContext };
+  };
 
-    const response = await request({ ...next, key, context }, failures);
-    const { status } = response;
+  /** Sends a request, and handles the response. */
+  const exchange = async (attempt: Attempt): Promise<unknown> => {
+    const { state, edit, commands, context } = attempt;
+    const { key } = state;
+    const response = await request({ ...requestOf(attempt, currency), key, context }, streak.failedSteps);
     const body = await bodyOf(response);
+    streak.contextUnavailable = body.type === '/problems/context-unavailable' ? streak.contextUnavailable + 1 : 0;
+    streak.proxyRejections = isRejectedByProxy(response, body) ? streak.proxyRejections + 1 : 0;
+
     const { token, ...shown }: Cart & { token?: string } = body.cart ?? body;
-    const rejectedByProxy = !body.type && status >= 400 && status < 500 && status !== 408 && status !== 429;
-    unavailable = body.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
-    blocked = rejectedByProxy ? blocked + 1 : 0;
-    if (shown.line_items) { // Check the body: a 200 may come from a captive portal, or the response may be truncated.
-      const snapshot = { cart: shown, context: contextOf(response) };
-      const dequeue: Change = (now) => ({ ...acknowledge(commands.length, snapshot)(now), edits: editsOf(now).slice(edit ? 1 : 0) });
-      await settle(state, key ? dequeue : attachCart({ id: shown.id, token }, snapshot));
-      return onAttempt(false);
-    }
-    return handleFailure(state, edit, sent, replays, context, response, body);
+    // The body decides, because a 200 may come from a captive portal, or the response may be truncated.
+    if (!shown.line_items) return handleFailure(attempt, response, body);
+    const snapshot = { cart: shown, context: contextOf(response) };
+    const dequeue: Change = (now) => ({ ...acknowledge(commands.length, snapshot)(now), edits: editsOf(now).slice(edit ? 1 : 0) });
+    await settle(state, key ? dequeue : attachCart({ id: shown.id, token }, snapshot));
+    return onAttempt(false);
   };
 
   /** Decides whether a failed request is repeated at once, is retried after a delay, or ends in a rejection. */
-  const handleFailure = async (
-    state: State, edit: Edit | undefined, sent: (Entry | Edit)[], replays: Command[], context: string, response: Response, problem: Problem,
-  ): Promise<unknown> => {
-    const { key } = state;
-    const { status } = response;
-    stale = due = true;
+  const handleFailure = async (attempt: Attempt, response: Response, problem: Problem): Promise<unknown> => {
+    const { state, sent, context } = attempt;
+    stale = true;
+    due = true;
     // A slow or broken connection can cut off the request body. Older nodes say so only in this fixed text.
     const truncated = problem.body_incomplete || problem.detail === 'The body ended early.';
     if (truncated) { // The commands are not at fault, and a smaller batch may arrive in time.
-      limit = sent.length >> 1 || 1;
+      limit = halfOf(sent);
       throw errorOf(problem, response);
     }
-    const unreadable = status === 400 || status === 431;
-    const contextIsLost = unreadable || unavailable >= contextAttempts;
+    const contextIsLost = isUnreadable(response) || streak.contextUnavailable >= contextAttempts;
     if (context && context !== lostContext && contextIsLost) {
       lostContext = context;
       return;
     }
-    const final = status === 413
-      || (problem.type && status < 500 && status !== 429)
-      || ((unreadable || unavailable) && context === lostContext)
-      // An upgrade can take hours, and a waiting edit would prevent a checkout for that long.
-      || (edit?.command.type === 'update' && problem.type === '/problems/upgrade-pending')
-      // A proxy may be blocking all requests. The commands are the cause only if an empty batch reaches a node.
-      || (sent.length && blocked >= proxyAttempts && (await bodyOf(await request({ ...operationsRequest([]), key }))).type);
-    if (!final) throw errorOf(problem, response);
+    if (!(await isFinal(attempt, response, problem))) throw errorOf(problem, response);
 
-    const gone = status === 410 || problem.type === '/problems/cart-not-found';
-    if (gone && key && (currency || state.cart.customer_id)) {
-      // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
-      // accepted them, and their units may already have been sold, so they are rejected.
-      return settle(state, leaveCart(problem.type === '/problems/cart-expired' ? undefined : problem));
-    }
-    if (gone || !sent.length) {
-      stale = false;
-      await settle(state, gone ? leaveCart(problem, key) : reject(pendingOf(state), problem));
-      return onAttempt(false, problem);
-    }
+    const gone = response.status === 410 || problem.type === '/problems/cart-not-found';
+    if (gone) return handleGone(state, problem);
+    if (!sent.length) return giveUp(state, reject(pendingOf(state), problem), problem);
 
     // If the problem does not point to a command, as with 413, halve the batch until the command is isolated or the
     // batch is small enough.
-    const culprit = sent[sent.length > 1 ? Number(problem.errors?.[0]?.pointer.split('/')[2]) - replays.length : 0];
-    limit = culprit ? maxOperations : sent.length >> 1;
+    const culprit = culpritOf(attempt, problem);
+    limit = culprit ? maxOperations : halfOf(sent);
     if (culprit) return settle(state, reject([culprit], problem));
+  };
+
+  /** Reports whether a failed request must not be retried as it is. */
+  const isFinal = async ({ state, edit, sent, context }: Attempt, response: Response, problem: Problem): Promise<boolean> => {
+    if (response.status === 413 || isRejectedByNode(response, problem)) return true;
+    const contextFailed = isUnreadable(response) || streak.contextUnavailable > 0;
+    if (contextFailed && context === lostContext) return true;
+    // An upgrade can take hours, and a waiting edit would prevent a checkout for that long.
+    if (edit?.command.type === 'update' && problem.type === '/problems/upgrade-pending') return true;
+    if (!sent.length || streak.proxyRejections < proxyAttempts) return false;
+
+    // A proxy may be blocking all requests. The commands are the cause only if an empty batch reaches a node.
+    const probe = await request({ ...operationsRequest([]), key: state.key });
+    const { type }: Problem = await bodyOf(probe);
+    return !!type;
+  };
+
+  /** Leaves a cart that no longer exists. */
+  const handleGone = (state: State, problem: Problem): Promise<unknown> => {
+    const hasNextCart = currency || state.cart.customer_id;
+    if (!state.key || !hasNextCart) return giveUp(state, leaveCart(problem, state.key), problem);
+    // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
+    // accepted them, and their units may already have been sold, so they are rejected.
+    return settle(state, leaveCart(problem.type === '/problems/cart-expired' ? undefined : problem));
+  };
+
+  /** Stores a change, and reports that no cart is available. The cart is not read again until the page asks for it. */
+  const giveUp = async (state: State, change: Change, problem: Problem): Promise<void> => {
+    stale = false;
+    await settle(state, change);
+    onAttempt(false, problem);
   };
 
   // The loop that runs the steps.
@@ -205,13 +249,16 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       due = false;
       try {
         await withLock(name, step);
-        failures = 0;
+        streak.failedSteps = 0;
       } catch (error) {
         retryAfter = (error as Failure | undefined)?.retryAfter;
-        stale = due = true;
+        stale = true;
+        due = true;
         onAttempt(true);
         release();
-        if (!signal.aborted) await pause(retryAfter ? withJitter(retryAfter) : backoff(failures++, 10_000));
+        const delay = retryAfter ? withJitter(retryAfter) : backoff(streak.failedSteps, maxBackoff);
+        if (!retryAfter) streak.failedSteps++;
+        if (!signal.aborted) await pause(delay);
         retryAfter = 0;
       }
     }
@@ -222,7 +269,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   /** Wakes the sender after the state has changed, and resolves once it has stopped. */
   const send = () => {
     due = true;
-    return (running ??= run());
+    running ??= run();
+    return running;
   };
 
   /** Cuts a backoff short, and resolves once the sender has no more work, has failed, or must wait for `Retry-After`. */

@@ -22,12 +22,14 @@ export async function defaultStore(): Promise<Store | undefined> {
 
 export const defaultName = (url: Address, key?: CartKey, currency?: string) => `cartd ${url} ${key?.id ?? currency}`;
 
+/** How long to wait for a lock, in ms. A frozen tab never releases its lock. */
+const lockTimeout = 10_000;
+
 /**
  * Runs a task under a Web Lock. The task runs without the lock if the wait times out or Web Locks are unavailable, as
  * over plain HTTP.
  */
 export async function withLock<T>(name: string, task: () => Promise<T>): Promise<T> {
-  const lockTimeout = 10_000; // A frozen tab never releases its lock.
   let result: Promise<T> | undefined;
   await globalThis.navigator?.locks?.request(name, { signal: AbortSignal.timeout(lockTimeout) }, () => (result = task())).catch(() => {});
   return result ?? task();

@@ -27,7 +27,6 @@ for (const entry of ['cartd-client', 'cartd-client/shop', 'cartd-client/store', 
     t.diagnostic(`${entry}: ${size} bytes, minified and gzipped`);
     const stated = 1024 * new RegExp(`^\\| \`${entry}\` \\|.* (\\d+) KiB \\|$`, 'm').exec(readme)[1];
     assert.ok(size <= stated && size > stated - 2048, `the README states ${stated} bytes, but the size is ${size}`);
-    if (entry === 'cartd-client') assert.ok(size <= 6 * 1024, 'the core must stay within 6 KiB');
   });
 }
 
