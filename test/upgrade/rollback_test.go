@@ -28,11 +28,26 @@ func forReleasesSince(t *testing.T, first released.Release, test func(*testing.T
 	}
 }
 
-// TestUpgradeRollback checks that a shop that uses no new feature can roll back to its release. It upgrades all nodes, rolls
-// them back and upgrades them again. Every story begins before each of these steps, and continues after each later step.
-func TestUpgradeRollback(t *testing.T) { forReleasesSince(t, released.Fourth, testRollback) }
+// TestUpgradeRollback checks that a shop that uses no new feature can roll back to its release.
+func TestUpgradeRollback(t *testing.T) {
+	forReleasesSince(t, released.Fourth, func(t *testing.T, release released.Release) {
+		testRollback(t, release, storiesOf(release))
+	})
+}
 
-func testRollback(t *testing.T, release released.Release) {
+// TestUpgradeRollbackPaymentsAndAgents runs the stories that need --payment-url or --ucp-url. They have their own nodes, so
+// that the other stories cover a shop without these flags.
+func TestUpgradeRollbackPaymentsAndAgents(t *testing.T) {
+	forReleasesSince(t, released.Sixth, func(t *testing.T, release released.Release) {
+		b := startBank(t)
+		args := append(agentArgs(t), "--payment-url", b.url)
+		testRollback(t, release, slices.Concat(agentStories, b.stories()), args...)
+	})
+}
+
+// testRollback upgrades all nodes, rolls them back and upgrades them again. Every story begins before each of these steps,
+// and continues after each later step. args are additional flags of the nodes.
+func testRollback(t *testing.T, release released.Release, stories []story, args ...string) {
 	for _, test := range []struct {
 		name   string
 		deploy func(t *testing.T, args []string) deployment
@@ -55,7 +70,8 @@ func testRollback(t *testing.T, release released.Release) {
 			previous := release.Program(t)
 			current := currentProgram(t)
 			s := &shop{t: t, Merchant: harness.NewMerchant(t), inbox: newInbox(t)}
-			d := test.deploy(t, s.Args(harness.ReceiveWebhooks(t, s.inbox.receive)...))
+			webhooks := harness.ReceiveWebhooks(t, s.inbox.receive)
+			d := test.deploy(t, slices.Concat(s.Args(webhooks...), args))
 			s.nodes = d.run(previous)
 
 			var sequels []func()
@@ -64,7 +80,7 @@ func testRollback(t *testing.T, release released.Release) {
 				{"rollback", previous},
 				{"second upgrade", current},
 			} {
-				for _, begin := range storiesOf(release) {
+				for _, begin := range stories {
 					sequels = append(sequels, begin(s))
 				}
 				t.Log(step.name)

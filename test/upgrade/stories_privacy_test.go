@@ -35,6 +35,21 @@ func (s *shop) customersAreMerged() func() {
 	}
 }
 
+// mergedCustomerNamesTheLaterID checks that the next release's export of a customer names the id that it was merged into.
+func (s *shop) mergedCustomerNamesTheLaterID() func() {
+	former, formerCart := s.logIn()
+	s.node().Operate(formerCart, "add", "TEE", 1)
+	s.awaitQuantities(formerCart, harness.Quantities{"TEE": 1})
+	customer, _ := s.logIn()
+	s.succeed("POST", harness.CustomerPath(customer)+"/merge", `{"from_customer_id":"`+former+`"}`, s.BackEnd...)
+	return func() {
+		export := s.succeed("GET", harness.CustomerPath(former), "", s.Office...)
+		if got := export.Header.Get("Cart-Merged-Into"); got != customer {
+			s.t.Errorf("got Cart-Merged-Into %q, want %q", got, customer)
+		}
+	}
+}
+
 // guestIsErasedByEmail checks that the next release finds and erases a guest's cart and checkout.
 func (s *shop) guestIsErasedByEmail() func() {
 	email := rand.Text() + "@shop.example"

@@ -23,10 +23,17 @@ type story func(*shop) (sequel func())
 
 // storiesOf returns the stories that use only the features of a release.
 func storiesOf(release released.Release) []story {
-	if release == released.Fourth {
+	switch release {
+	case released.Fourth:
 		return stories
+	case released.Fifth:
+		return slices.Concat(storiesSinceFifth, stories)
 	}
-	return slices.Concat(storiesSinceFifth, stories)
+	return slices.Concat(storiesSinceSixth, storiesSinceFifth, stories)
+}
+
+var storiesSinceSixth = []story{
+	(*shop).mergedCustomerNamesTheLaterID,
 }
 
 var storiesSinceFifth = []story{
