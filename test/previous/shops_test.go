@@ -13,22 +13,16 @@ import (
 
 // correctedResults lists the wrong results that a release's browser tests expect, with the right ones. The changelog must
 // name each correction.
-var correctedResults = map[released.Release][]edit{
-	// Adding a saved product moves it back with the larger of the two quantities, instead of their sum.
-	released.Fifth: {
-		{"test/browser/cart.test.js", "expectTotal(page, '€33.00')", "expectTotal(page, '€23.50')"},
-		{"test/browser/cart.test.js", "Sencha, 100 g').click();\n  await expectCount(page, 2)", "Sencha, 100 g').click();\n  await expectCount(page, 1)"},
-		{"test/browser/cart.test.js", "expectCount(page, 3)", "expectCount(page, 2)"},
-	},
-}
+var correctedResults = map[released.Release][]edit{}
 
-// TestStaticShop runs the release's static shop and its tests. The pages load the custom elements from this build's node.
+// TestStaticShop runs the release's static shop and its tests, with the payment endpoint and with the shop's own payments.
+// The pages load the custom elements from this build's node.
 func TestStaticShop(t *testing.T) {
 	root := patientRelease(t)
 	applyEdits(t, root, correctedResults[released.Latest()])
 	dir := filepath.Join(root, "test", "browser")
 	installPackages(t, dir)
-	runShopTest(t, dir, "-tags=e2e", "-run=^TestStaticShop$")
+	runShopTest(t, dir, "-tags=e2e", "-run=^TestStaticShop(WithOwnPayments)?$")
 }
 
 // TestNextShop runs the release's Next.js shop and its tests, with the release's client, against three nodes of this build.
