@@ -71,6 +71,10 @@ type simulation struct {
 	bugs      []bug
 }
 
+// tierSeeds limits the search to the runs of a scripted test in the release tier, whichever seed is pinned. The search then
+// fails if the script no longer reaches the bug, instead of finding a rare seed that no tier runs.
+const tierSeeds = "FIRST=1 SEEDS=20"
+
 var simulations = []simulation{
 	{"TestSimulation", "LOG=all REGIONS=1", slices.Concat(bugs, logBugs, zoneBugs)},
 	{"TestSimulation", "LOG=all REGIONS=2", slices.Concat(bugsBetweenRegions, pullBugs)},
@@ -83,6 +87,7 @@ var simulations = []simulation{
 	{"TestOutageOfOneRegion", "LOG=all", outageBugs},
 	{"TestOutageWithLaggingStandby", "LOG=all", standbyBugs},
 	{"TestFailoverAfterSourceIsDestroyed", "LOG=all", destroyedSourceBugs},
+	{"TestZoneReturnsDuringOutage", tierSeeds, returningZoneBugs},
 }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)

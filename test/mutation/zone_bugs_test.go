@@ -8,11 +8,15 @@ var zoneBugs = []bug{
 		[]string{"zones"},
 		"zones=2,resize,cut off a zone",
 	},
+}
+
+// returningZoneBugs show if a peer in another zone receives a write before its predecessors.
+var returningZoneBugs = []bug{
 	{
 		"ignore the predecessors of a write with zones=2", "cart",
 		"r.creditZoneLocked(holder, spanOf(c.delta))", "r.creditZoneLocked(holder, span{end: extentOf(c.state)})",
 		[]string{"zones"},
-		"zones=2,resize,cut off a zone,long outage",
+		"",
 	},
 }
 

@@ -114,6 +114,7 @@
 // The tests in copies_test.go inject one fault into a healthy system: a partial partition, the loss of one region's
 // database, the loss of a primary whose standby lags, or a failover after the source of a pulled cart was destroyed. New and
 // returning guests and customers then add and log in. Their carts are in no node's memory, and some have been erased.
+// TestZoneReturnsDuringOutage writes with zones=2 before repair has brought the write's predecessors to the other zone.
 //
 // # Customers
 //
