@@ -164,3 +164,28 @@ inBrowser('a shipping option with a suffix is checked if the quote accepts it', 
   await page.getByRole('radio', { name: 'Express', checked: true }).waitFor();
   await page.unrouteAll({ behavior: 'wait' });
 });
+
+inBrowser('a guest is told that the cart is unreachable, and keeps it across a reload', { ...desktop, expected: /\b(404|503)\b.*\/v1\/carts\// }, async (page) => {
+  const notice = page.getByText('We cannot reach your cart right now.');
+  await open(page, withDrawer);
+  await button(page, 'Add to cart').click();
+  await expectTotal(page, '€14.00');
+
+  // These are the responses of a region that has never seen the cart.
+  let cutOff = true;
+  await page.route('**/v1/carts/**', (route) => {
+    if (!cutOff) return route.continue();
+    const [status, name] = route.request().headers()['cart-context'] ? [503, 'context-unavailable'] : [404, 'cart-not-found'];
+    return route.fulfill({ status, json: { type: `/problems/${name}`, status, detail: name } });
+  });
+  await button(page, 'Increase quantity of Stoneware mug').click();
+  await notice.waitFor();
+  await checkAccessibility(page, 'elements-unreachable');
+
+  await page.reload();
+  await button(page, 'Items in your cart: 2').click();
+  await notice.waitFor();
+  cutOff = false;
+  await expectTotal(page, '€28.00');
+  await notice.waitFor({ state: 'hidden' });
+});

@@ -40,6 +40,8 @@ export interface CartClient extends EventTarget {
   readonly context: string;
   /** Whether the last request failed and will be retried. */
   readonly retrying: boolean;
+  /** Set while `retrying` if the nodes cannot find the guest's cart. After this time, in Unix ms, the client leaves the cart. */
+  readonly unreachableUntil?: number;
   /** The last quote, as long as it belongs to `current`. It is undefined once contents or prices have changed. */
   readonly currentQuote?: Quote;
 

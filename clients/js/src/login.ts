@@ -136,7 +136,7 @@ export class Login implements Identity {
     const enter = (response: Response) => this.#enter(state, customer, response);
     if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.#readCustomerCart(state));
     if (key?.token && init.method === 'GET') {
-      const merged = await this.#merge(state);
+      const merged = await this.#merge(state, init);
       if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return enter(merged);
       this.#fail(await peek(merged)); // The shopper continues as a guest.
       return this.#send(url, init);
@@ -144,7 +144,7 @@ export class Login implements Identity {
     const response = await this.#send(url, init, key && customer);
     if (response.ok && (!key || key.token)) void this.#tab.client.refresh();
     // The guest cart was merged elsewhere. Merging is idempotent, and returns the customer cart with the guest's lines.
-    return response.status === 410 && (await peek(response)).merged_into ? enter(await this.#merge(state)) : response;
+    return response.status === 410 && (await peek(response)).merged_into ? enter(await this.#merge(state, init)) : response;
   }
 
   #readCustomerCart({ cart }: State) {
@@ -172,13 +172,19 @@ export class Login implements Identity {
     await this.#tab.access((now) => (now.key?.id === id ? { beforeMerge: { id, context, customer, guest } } : undefined));
   }
 
-  async #merge(state: State) {
+  /** Merges the guest cart, in place of the sender's request `replaced`. */
+  async #merge(state: State, replaced: RequestInit) {
     const { key, context } = state;
     await this.#recordLines(state);
     const merge = (cart_context?: string) => this.request('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
     const response = await merge(context || undefined);
+    if ((await peek(response)).type !== '/problems/context-unavailable') return response;
+
     // Merge without the context if this node is behind. The guest's missing changes are merged later as late writes.
-    return (await peek(response)).type === '/problems/context-unavailable' ? merge() : response;
+    const withoutContext = await merge();
+    // The whole cart may be missing. The sender takes a 404 as final if its request had a context.
+    const mayBeUnreachable = withoutContext.status === 404 && new Headers(replaced.headers).has('Cart-Context');
+    return mayBeUnreachable ? response : withoutContext;
   }
 
   /** Moves the client to the customer cart in `response`, if it has one. */

@@ -29,7 +29,7 @@ export async function open(options: Options & { name: string }, extension?: Exte
   const { key, currency, lazy } = options;
   let opened: (problem?: Problem) => void;
   const firstAttempt = new Promise<Problem | undefined>((resolve) => (opened = resolve));
-  const tab = createTab({ ...options, ...extension, onAttempt: opened! });
+  const tab = createTab({ ...options, ...extension, plainFetch: options.fetch, onAttempt: opened! });
 
   let timer;
   try {

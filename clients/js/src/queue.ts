@@ -58,6 +58,8 @@ export interface State {
   receipt?: { key: CartKey; ids: string[]; at: number };
   /** For each kind of request that an overloaded node refused, the end of its `Retry-After` in Unix ms. */
   retryAt?: Record<string, number>;
+  /** The context of a guest cart that the nodes cannot find, and when that was first noticed, in Unix ms. */
+  unreachable?: { context: string; since: number };
 }
 
 export const initial = (key?: CartKey, currency?: string): State =>
@@ -158,7 +160,7 @@ export const acknowledge = (count: number, snapshot: Snapshot): Change => (state
       ? { ...entry, context: snapshot.context, replays: [] }
       : { ...entry, replays, at: Math.min(entry.at, ...seen.map((earlier) => earlier.at)) };
   });
-  return { ...snapshot, queue };
+  return { ...snapshot, queue, unreachable: undefined };
 };
 
 /** Moves entries from the queue and the edits to the rejected list, so that every tab reports them. */
@@ -175,6 +177,7 @@ export const attachCart = (key: CartKey | undefined, { cart, context }: Pick<Sta
   key,
   cart,
   context,
+  unreachable: undefined,
   queue: state.queue.map((entry) => ({ ...entry, context, replays: [] })),
   edits: editsOf(state).map((edit) => ({ ...edit, cart: key?.id })),
 });

@@ -9,6 +9,7 @@ import {
 import { backoff, bodyOf, contextOf, errorOf, withJitter, type CartRequest, type Failure, type Requester } from './request.js';
 import { withLock } from './store.js';
 import type { Cart, Command, Problem, Snapshot } from './types.js';
+import { isWaitOver, isWorthWaiting, startWait, waitDeadline } from './unreachable.js';
 
 /**
  * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
@@ -23,6 +24,8 @@ const proxyAttempts = 3;
 const maxBackoff = 10_000;
 
 const noCart: Problem = { type: '/problems/cart-not-found', detail: 'There is no cart.' };
+
+const cartLost: Problem = { type: '/problems/cart-not-found', status: 404, detail: 'The cart did not become reachable in time.' };
 
 /** Returns the request that applies an edit. */
 const editRequest = ({ type, operation_id, code, changes }: Command): CartRequest =>
@@ -69,6 +72,8 @@ const isRejectedByProxy = ({ status }: Response, problem: Problem): boolean =>
 
 interface SenderOptions {
   request: Requester;
+  /** Is like `request`, but never logs in or moves the client to another cart. */
+  plainRequest: Requester;
   name: string;
   /** The currency of a new cart. If undefined, no cart is created. */
   currency?: string;
@@ -82,7 +87,7 @@ interface SenderOptions {
   onAttempt(retrying: boolean, problem?: Problem): void;
 }
 
-export function createSender({ request, name, currency, lazy, signal, hasCart, access, onAttempt }: SenderOptions) {
+export function createSender({ request, plainRequest, name, currency, lazy, signal, hasCart, access, onAttempt }: SenderOptions) {
   /** Whether there may be work that the last step did not see. */
   let due = false;
   /** Whether the cart must be read again. */
@@ -98,6 +103,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   const streak = { failedSteps: 0, contextUnavailable: 0, proxyRejections: 0 };
   /** A context that the nodes keep rejecting. */
   let lostContext: string | undefined;
+  /** Whether `lostContext` was dropped because a node has an older version of the guest cart. */
+  let foundOlderCart = false;
   /** The `Retry-After` in ms that the sender is waiting for, if any. */
   let retryAfter: number | undefined;
 
@@ -181,11 +188,19 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
       limit = halfOf(sent);
       throw errorOf(problem, response);
     }
-    const contextIsLost = isUnreadable(response) || streak.contextUnavailable >= contextAttempts;
-    if (context && context !== lostContext && contextIsLost) {
-      lostContext = context;
-      return;
+    if (context && context !== lostContext) {
+      const attempts = isWaitOver(state) ? 1 : contextAttempts;
+      const nodesAreBehind = streak.contextUnavailable >= attempts;
+      if (nodesAreBehind && isWorthWaiting(state)) return lookForCart(attempt, errorOf(problem, response));
+      if (nodesAreBehind || isUnreadable(response)) {
+        lostContext = context;
+        foundOlderCart = false;
+        return;
+      }
     }
+    // This request may have gone to another region than the one that has the older cart.
+    const soughtOlderCart = foundOlderCart && !context && state.context === lostContext;
+    if (soughtOlderCart && problem.type === '/problems/cart-not-found') return waitForCart(state, errorOf(problem, response));
     if (!(await isFinal(attempt, response, problem))) throw errorOf(problem, response);
 
     const gone = response.status === 410 || problem.type === '/problems/cart-not-found';
@@ -197,6 +212,34 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
     const culprit = culpritOf(attempt, problem);
     limit = culprit ? maxOperations : halfOf(sent);
     if (culprit) return settle(state, reject([culprit], problem));
+  };
+
+  /**
+   * Reads the guest cart without the context that the nodes keep rejecting, and drops that context only if they know the
+   * cart. Otherwise their 404 would discard the cart's token, and queued removals would be rejected.
+   */
+  const lookForCart = async ({ state, context }: Attempt, failure: Failure): Promise<unknown> => {
+    const response = await plainRequest({ method: 'GET', key: state.key }, streak.failedSteps);
+    const body = await bodyOf(response);
+    // The server handler's routes use the context in their cookie for a login's merge.
+    const missing = body.type === '/problems/cart-not-found' || body.type === '/problems/context-unavailable';
+    if (missing) return waitForCart(state, failure);
+    const found = !!body.line_items;
+    if (!found && !isRejectedByNode(response, body)) throw errorOf(body, response);
+    lostContext = context;
+    foundOlderCart = found;
+  };
+
+  /**
+   * Throws `failure`, so that the request is retried, or leaves the cart if the wait is over. Retries carry the context,
+   * because a 404 then means that the cart was erased.
+   */
+  const waitForCart = async (state: State, failure: Failure): Promise<unknown> => {
+    lostContext = undefined;
+    streak.contextUnavailable = 0;
+    if (isWaitOver(state)) return handleGone(state, cartLost);
+    if (!waitDeadline(state)) await settle(state, startWait);
+    throw failure;
   };
 
   /** Reports whether a failed request must not be retried as it is. */

@@ -6,6 +6,7 @@ import { attachCart, leaveCart, nextRound, pendingOf, type Change, type State } 
 import { baseURL, bodyOf, errorOf, noResponse } from './request.js';
 import type { Tab } from './tab.js';
 import type { Fetch, ServerSnapshot } from './types.js';
+import { waitDeadline } from './unreachable.js';
 
 export interface SessionOptions extends Options {
   /** Whether `url` is the path of the server handler's `routes`, instead of cartd. It implies `lazy`. */
@@ -24,6 +25,8 @@ const adopt = ({ customer, cart, context, unavailable }: ServerSnapshot): Change
   const upToDate = cart && cart.id === state.key?.id && (context === state.context || cart.updated_at < (state.cart.updated_at ?? ''));
   if (unavailable || upToDate || pendingOf(state).length) return stranger ? state : undefined;
   if (cart) return { ...state, ...attachCart({ id: cart.id }, { cart, context })(state) };
+  // The server reports an unreachable cart as missing once the context in its cookie has expired.
+  if (waitDeadline(state)) return undefined;
   return stored.key && leaveCart()(state);
 };
 

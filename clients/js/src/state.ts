@@ -26,6 +26,8 @@ export interface CartState {
   pending: Command[];
   /** Whether the last request failed and will be retried. */
   retrying: boolean;
+  /** Set while `retrying` if the nodes cannot find the guest's cart. After this time, in Unix ms, the client leaves the cart. */
+  unreachableUntil?: number;
   /** Whether the server could not read the cart, and no request has succeeded since. */
   unavailable: boolean;
   /** Why the last command was rejected, or why the cart could not be opened. The next command clears it. */
@@ -223,7 +225,7 @@ export class CartStore {
     this.#connection = undefined;
   }
 
-  #show({ client: { current, context, currentQuote, pending, retrying }, quoting }: Connection) {
+  #show({ client: { current, context, currentQuote, pending, retrying, unreachableUntil }, quoting }: Connection) {
     const recovered = this.#state.retrying && !retrying;
     const fields = cartFields(current, currentQuote, this.#options.select);
     this.#set({
@@ -232,6 +234,7 @@ export class CartStore {
       quoteStatus: quoting?.status ?? fields.quoteStatus,
       pending,
       retrying,
+      unreachableUntil,
       unavailable: this.#state.unavailable && !recovered,
       ready: true,
     });

@@ -8,10 +8,13 @@ import { createQuotes } from './quote.js';
 import { closed, errorOf, noResponse, requester } from './request.js';
 import { createSender } from './sender.js';
 import { load, openChannel, serialized, transact } from './store.js';
-import type { Command, CurrentCart, Problem, Refusal } from './types.js';
+import type { Command, CurrentCart, Fetch, Problem, Refusal } from './types.js';
+import { waitDeadline } from './unreachable.js';
 
 export interface TabOptions extends Options {
   name: string;
+  /** The page's `fetch` option, without the additions of `cartd-client/shop`. */
+  plainFetch?: Fetch;
   /** Replaces `createQuotes`. */
   quoter?: typeof createQuotes;
   /** Reports whether the server has a cart for a shopper who has no key, as for a customer. */
@@ -42,7 +45,9 @@ export function createTab(options: TabOptions) {
     const entries = [...pendingOf(state), ...unstored];
     const pending = commandsOf(entries);
     const current = overlay(state.cart, entries.filter((entry) => !isStray(entry, state.key)));
-    Object.assign(client, { pending, retrying, key: state.key, context: state.context, current, currentQuote: pending.length ? undefined : quotes.of(current) });
+    const currentQuote = pending.length ? undefined : quotes.of(current);
+    const unreachableUntil = retrying ? waitDeadline(state) : undefined;
+    Object.assign(client, { pending, retrying, unreachableUntil, key: state.key, context: state.context, current, currentQuote });
   };
 
   const dispatch = (type = 'change', detail?: Refusal) => {
@@ -105,6 +110,7 @@ export function createTab(options: TabOptions) {
   const sender = createSender({
     ...options,
     request,
+    plainRequest: requester(url, options.plainFetch),
     signal,
     access,
     onAttempt(again, problem) {

@@ -17,6 +17,7 @@ export const defaultLabels = {
   empty: 'Your cart is empty.',
   continue: 'Continue shopping',
   offline: 'We cannot reach the shop. Your changes will be saved when the connection returns.',
+  cart_unreachable: 'We cannot reach your cart right now. We will keep trying for a few minutes, and otherwise start a new one.',
   reload: 'Reload',
   refused: '{text} ({name})',
 

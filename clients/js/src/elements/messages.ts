@@ -57,7 +57,8 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
     .map((message): [string, Severity] => [describeMessage(message, language), isObstacle(message) ? 'error' : 'info']);
   // A read that an overloaded node refuses does not keep the shopper from buying.
   const onlyReadRefused = model.overloaded && !client?.pending.length;
-  if (client?.retrying && !onlyReadRefused) notices.push([language.label('offline'), 'info']);
+  if (client?.unreachableUntil) notices.push([language.label('cart_unreachable'), 'info']);
+  else if (client?.retrying && !onlyReadRefused) notices.push([language.label('offline'), 'info']);
   else if (quoting?.status === 'failed') notices.push([describeMessage(pricingUnavailable, language), 'info']);
 
   const reload = html`<button part="secondary-button" class="secondary" @click=${() => location.reload()}>${language.label('reload')}</button>`;
