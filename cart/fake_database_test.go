@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/retry"
 )
 
 // condition says how a database responds.
@@ -28,6 +29,7 @@ type regionDatabase struct {
 	*fakeStore
 	standbyReads atomic.Int64
 	emptied      atomic.Bool
+	latency      atomic.Int64 // of each call, as a time.Duration
 
 	// fakeStore.mu guards these.
 	condition condition
@@ -96,6 +98,9 @@ func (db *regionDatabase) respond(ctx context.Context) error {
 	db.mu.Unlock()
 	switch now {
 	case databaseUp:
+		if latency := time.Duration(db.latency.Load()); latency > 0 && !retry.Sleep(ctx, latency) {
+			return ctx.Err()
+		}
 		return nil
 	case databaseHung:
 		select {

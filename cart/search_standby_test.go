@@ -1,6 +1,8 @@
 package cart
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -120,6 +122,66 @@ func TestStandbyIsDefiniteOnlyForCustomers(t *testing.T) {
 		testutil.Sleep(meshSaves)
 		wantStored(t, ann, "A=1", eu)
 		wantStored(t, bob, "B=1", eu)
+	})
+}
+
+func TestFirstLoginWithASlowDatabase(t *testing.T) {
+	for _, test := range []struct {
+		latency  time.Duration
+		standby  bool
+		attempts int
+	}{
+		{500 * time.Millisecond, false, 1},
+		{350 * time.Millisecond, true, 1},
+		{500 * time.Millisecond, true, 1},
+		{800 * time.Millisecond, true, 2},
+		{1500 * time.Millisecond, true, 2},
+	} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				eu := startSingleRegion(t, 3)
+				if test.standby {
+					eu.db.forkStandby()
+				}
+				eu.db.latency.Store(int64(test.latency))
+				defer eu.db.latency.Store(0)
+				testutil.Sleep(outageNoticed)
+				guest := create(t, eu.first(), addN("A", 1))
+				var err error
+				for range test.attempts {
+					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // as in the API
+					_, err = guest.s.Merge(ctx, MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token})
+					cancel()
+					testutil.Sleep(time.Second)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				wantAddAs(t, eu.first(), "ann", "B", "A=1 B=1")
+			})
+		})
+	}
+}
+
+func TestErasureHoldsWhileTheDatabaseIsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		eu := startSingleRegion(t, 4)
+		erased := wantAddAs(t, eu.first(), "ann", "A", "A=1")
+		testutil.Sleep(meshSaves)
+		eu.db.forkStandby()
+		wantErasure(t, eu.first(), "ann")
+		testutil.Sleep(meshSaves)
+		eu.evictEverywhere(erased)
+		eu.db.latency.Store(int64(800 * time.Millisecond))
+		last := eu.nodes[3].Service
+		wantAddAs(t, last, "bob", "A", "A=1")
+		ann := wantAddAs(t, last, "ann", "B", "B=1")
+		eu.db.latency.Store(0)
+		testutil.Sleep(2 * meshSaves)
+		wantStored(t, ann, "B=1", eu)
+		if eu.db.standbyReads.Load() == 0 {
+			t.Error("the standby was not read")
+		}
 	})
 }
 

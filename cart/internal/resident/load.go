@@ -127,7 +127,7 @@ func (t *Table) fetch(ctx context.Context, sh *shard, id rules.ID, scope source.
 	f.build(r, trusted)
 	hasState := f.err == nil || r.durable != nil || f.inFragments
 	if !hasState {
-		return nil, t.loadError(ctx, id, &f, askPeers)
+		return nil, t.loadError(ctx, id, &f, scope)
 	}
 	if askPeers {
 		r.refreshedAt = t.ticks.Load() + 1
@@ -153,6 +153,7 @@ func (t *Table) newCart(id rules.ID, replica crdt.ReplicaID, stamp uint64) *Cart
 // found collects the results of a load.
 type found struct {
 	lookup       *source.Lookup
+	slow         bool          // the store took longer than source.SlowAfter
 	stored       *crdt.State   // nil unless err is nil
 	err          error         // from the store, or errSlow or errPartial
 	partial      *crdt.State   // the stored state, if it lacks the cart's first event
@@ -169,7 +170,8 @@ var errSlow = errors.New("cart: the store has not responded yet")
 // they answer first, the result has errSlow.
 func (t *Table) readStore(ctx context.Context, sh *shard, id rules.ID, scope source.Scope) found {
 	f := found{lookup: t.Store.LookUp(ctx, id, scope), allResponded: true}
-	if !f.lookup.Done() && t.askWhileSlow(ctx, &f, id, scope) && !f.lookup.Done() {
+	f.slow = !f.lookup.Done()
+	if f.slow && t.askWhileSlow(ctx, &f, id, scope) && !f.lookup.Done() {
 		f.err = errSlow
 		return f
 	}
@@ -186,9 +188,13 @@ func (t *Table) readStore(ctx context.Context, sh *shard, id rules.ID, scope sou
 }
 
 // askWhileSlow asks for a cart while the store has not responded, and reports whether it has an answer. It goes beyond the
-// peers' memory only if the store has been failing.
+// peers' memory only if the store has been failing, or is too slow for the several loads of a customer's request.
 func (t *Table) askWhileSlow(ctx context.Context, f *found, id rules.ID, scope source.Scope) (answered bool) {
-	if t.Store.Failing() {
+	bypass := t.Store.Failing()
+	if !bypass && scope == source.ForCustomer {
+		bypass = t.Store.StandbyIsFaster(ctx, id)
+	}
+	if bypass {
 		t.replaceStore(ctx, f, id, scope)
 		return f.inFragments || f.absent
 	}
@@ -291,8 +297,9 @@ func (t *Table) mayHaveLost(id rules.ID) bool {
 // errAbsentElsewhere is errNoTrace from another copy, while the store cannot be read.
 var errAbsentElsewhere = fmt.Errorf("%w", errNoTrace)
 
-// loadError returns the caller's error for a cart that could not be loaded. asked reports whether other copies were consulted.
-func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, asked bool) error {
+// loadError returns the caller's error for a cart that could not be loaded.
+func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, scope source.Scope) error {
+	asked := scope != source.StoreOnly // other copies were consulted
 	err, allResponded := f.err, f.allResponded
 	storeFailed := f.partial == nil && freshnessAfter(err) == unread
 	switch absent := errors.Is(err, rules.ErrNotFound); {
@@ -308,6 +315,9 @@ func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, asked bool
 	case absent && t.shard(id).hasFragments(id), errors.Is(err, errPartial):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "only part of the cart is available at this node; retry", Err: errPartial}
 	case absent && !asked && t.Mode.Clustered(): // the caller is anti-entropy, which will restore a lost cart
+		return rules.ErrNotFound
+	case absent && scope == source.ForCustomer && f.slow && !t.mayHaveLost(id):
+		// A first login misses three times in a row, and a slow store has no time to confirm each miss. See MayCreate.
 		return rules.ErrNotFound
 	case absent:
 		return t.Store.RuleOut(ctx, id)

@@ -67,7 +67,7 @@ func (t *Table) lookInSharedStore(ctx context.Context, id rules.ID, forRemoteReg
 	if sh.hasSavedErasure(id) {
 		return t.replyWith(&crdt.State{Erased: true})
 	}
-	stored, verdict, fromStandby := t.readStoreOrStandby(ctx, id)
+	stored, verdict, fromStandby := t.readStoreOrStandby(ctx, id, forRemoteRegion)
 	if verdict != lookup.Found {
 		stored = new(crdt.State)
 	}
@@ -109,10 +109,14 @@ func (t *Table) lookAtPeers(ctx context.Context, id rules.ID, held *fragments, v
 }
 
 // readStoreOrStandby reads a cart from the store or, if that fails, from a standby. It does not wait for a store that is both slow
-// and failing.
-func (t *Table) readStoreOrStandby(ctx context.Context, id rules.ID) (_ *crdt.State, _ lookup.Verdict, fromStandby bool) {
+// and failing. Nor does it wait for one that lags, except for a remote region, to which a standby gives no definite answer.
+func (t *Table) readStoreOrStandby(ctx context.Context, id rules.ID, forRemoteRegion bool) (_ *crdt.State, _ lookup.Verdict, fromStandby bool) {
 	pending := t.Store.LookUp(ctx, id, source.StoreAndPeers)
-	if pending.Done() || !t.Store.Failing() {
+	bypass := t.Store.Failing()
+	if !bypass && !forRemoteRegion && !pending.Done() {
+		bypass = t.Store.StandbyIsFaster(ctx, id)
+	}
+	if pending.Done() || !bypass {
 		state, err := pending.Result()
 		if verdict := t.verdictOn(state, err); verdict != lookup.NoStore {
 			return state, verdict, false

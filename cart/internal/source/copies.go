@@ -94,3 +94,15 @@ func (s *Store) ReadStandby(ctx context.Context, id rules.ID) (*crdt.State, erro
 	defer cancel()
 	return s.standby.LoadFromStandby(ctx, id)
 }
+
+// laggingRead is the duration from which the three reads of a first login leave too little of LoadWait for its writes.
+const laggingRead = LoadWait / 5
+
+// StandbyIsFaster reports whether the store's last read lagged, and a standby responds for a cart.
+func (s *Store) StandbyIsFaster(ctx context.Context, id rules.ID) bool {
+	if !s.readLagged.Load() {
+		return false
+	}
+	_, err := s.ReadStandby(ctx, id)
+	return !IsReadFailure(err)
+}

@@ -21,6 +21,8 @@ type Store struct {
 	Down atomic.Bool
 	// readFailed is set if the last read of a cart failed.
 	readFailed atomic.Bool
+	// readLagged is set if that read took longer than laggingRead.
+	readLagged atomic.Bool
 
 	// These are nil if the store does not implement them.
 	Lister      store.Lister
@@ -127,7 +129,9 @@ func (l *Lookup) Result() (*crdt.State, error) {
 func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
 	defer cancel()
+	began := s.env.Clock.Elapsed()
 	state, err := s.Load(ctx, id)
+	s.readLagged.Store(time.Duration(s.env.Clock.Elapsed()-began) > laggingRead)
 	if failed := IsReadFailure(err); failed != s.readFailed.Load() {
 		s.readFailed.Store(failed)
 	}
