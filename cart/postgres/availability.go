@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"cartd/internal/engine/primary"
 )
 
 // probe returns nil if the database is reachable and usable. It completes a deferred setup and recreates missing
@@ -88,6 +90,7 @@ func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 		s.recordResponse() // reads still work
 	case isUnreachable(err), isMissingTable(err), isLoginRejected(err) && s.noReaderConns():
 		s.openBreaker(generation, err)
+	case primary.IsFull(err): // no probe can be written, so counting this as a response would rule out the standbys
 	case !isClientTimeout(err):
 		s.recordResponse()
 	// A timeout indicates an outage only if the caller waited long enough and no other call got a response meanwhile.

@@ -119,11 +119,13 @@
 //
 // # Standbys and read-only servers
 //
-// The store connects to the first server that accepts writes, among the hosts in the URL or behind one name. If there
-// is only a standby, the database counts as unreachable, because a standby may have stale data. A primary that was made
-// read-only still serves reads. Commits fail with [store.ErrUnavailable], and the store tries to get a writable connection
-// every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go to the
-// server that the URL leads to by then.
+// The store connects to a server that accepts writes, among the hosts in the URL or behind one name. If several listed hosts
+// do, package primary chooses one. If there is only a standby, the database counts as unreachable, because a standby may have
+// stale data.
+//
+// A primary that was made read-only still serves reads. Commits fail with [store.ErrUnavailable], and the store tries to get a
+// writable connection every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go
+// to the server that the URL leads to by then.
 //
 // With [Options.StandbyLag], the store also watches each host of the URL through a pool of its own. [Store.LoadFromStandby] reads
 // a standby that was within that lag when the primary last responded. No other method uses a standby.

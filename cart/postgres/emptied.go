@@ -22,7 +22,8 @@ func (s *Store) Landmarks() *Landmarks { return s.fingerprint.Load() }
 func (s *Store) Emptied() bool { return !s.Landmarks().Emptied.IsZero() }
 
 // Inspect checks whether the database has been emptied since the last call, and records the result in the database for
-// other nodes. It also refreshes [Store.Size] and [Store.Responsive]. Call it about once a second.
+// other nodes. It also refreshes [Store.Size] and [Store.Responsive], and records that a node uses the server's timeline.
+// Call it about once a second.
 func (s *Store) Inspect(ctx context.Context) error {
 	v, current, err := s.inspect(ctx)
 	s.recordInspection(err)
@@ -40,6 +41,7 @@ func (s *Store) Inspect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("postgres: inspect: %w", err)
 	}
+	s.recordTimeline(ctx)
 	s.measure(ctx)
 	return nil
 }

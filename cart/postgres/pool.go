@@ -61,7 +61,7 @@ func newSizedPool(
 	p.settings.names = append(p.settings.names, "enable_seqscan", "jit")
 	p.settings.values = append(p.settings.values, "off", "off")
 	c.OnNotice = p.canceledWaits.onNotice
-	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
 		if r := p.lastReadOnly.Load(); r != nil && time.Since(r.at) < readOnlyRetryDelay {
 			return r
 		}
@@ -70,6 +70,7 @@ func newSizedPool(
 		if opts.onlyServer != "" {
 			restrictTo(&c.Config, opts.onlyServer)
 		}
+		src.steer(ctx, c)
 		return nil
 	}
 	config.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
@@ -87,7 +88,7 @@ func newSizedPool(
 		}
 		return check(ctx, c)
 	}
-	config.PrepareConn = keepConn
+	config.PrepareConn = src.keepConn
 	var err error
 	p.Pool, err = pgxpool.NewWithConfig(context.Background(), config) // does not connect yet
 	if err != nil {
@@ -181,6 +182,16 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 		}
 		return &batchRows{Rows: rows, results: results}, nil
 	})
+}
+
+// scanOnlyRow scans the only row of a query. Unlike QueryRow, it notices a pooler that leads to a standby.
+func (p *pool) scanOnlyRow(ctx context.Context, into []any, query string, args ...any) error {
+	rows, err := p.Query(ctx, query, args...)
+	if err != nil {
+		return err
+	}
+	_, err = pgx.ForEachRow(rows, into, func() error { return nil })
+	return err
 }
 
 // Exec runs a statement in its own transaction.

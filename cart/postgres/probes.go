@@ -29,16 +29,20 @@ const (
 // WriteProbe stores a value for at least a minute, unless the server crashes. Another node that finds the value with
 // [Store.FindProbes] uses the same database.
 func (s *Store) WriteProbe(ctx context.Context, value int64) error {
-	err := s.withProbes(ctx, func(ctx context.Context) error {
+	return s.writeProbeOn(ctx, s.writers, value)
+}
+
+func (s *Store) writeProbeOn(ctx context.Context, p *pool, value int64) error {
+	err := s.withProbes(ctx, p, func(ctx context.Context) error {
 		var usable bool // checked first, so that retries do not fill the server's log with errors
-		if err := s.queryProbes(ctx, []any{&usable}, selectProbesUsable); err != nil {
+		if err := p.scanOnlyRow(ctx, []any{&usable}, selectProbesUsable); err != nil {
 			return err
 		}
 		if !usable {
 			return errNoProbes
 		}
 		// Begin uses READ COMMITTED. Under a stricter default, concurrent probes would abort each other.
-		return pgx.BeginFunc(ctx, s.writers, func(tx pgx.Tx) error {
+		return pgx.BeginFunc(ctx, p, func(tx pgx.Tx) error {
 			_, err := tx.Exec(ctx, insertProbe, value)
 			return err
 		})
@@ -51,8 +55,9 @@ func (s *Store) WriteProbe(ctx context.Context, value int64) error {
 
 // FindProbes reports which of two values [Store.WriteProbe] has stored, as of one snapshot.
 func (s *Store) FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOther bool, err error) {
-	err = s.withProbes(ctx, func(ctx context.Context) error {
-		return s.queryProbes(ctx, []any{&hasOwn, &hasOther}, selectProbes, own, other)
+	// The writer pool leads to the database that gets the commits.
+	err = s.withProbes(ctx, s.writers, func(ctx context.Context) error {
+		return s.writers.scanOnlyRow(ctx, []any{&hasOwn, &hasOther}, selectProbes, own, other)
 	})
 	if err != nil {
 		return false, false, fmt.Errorf("postgres: find probes: %w", err)
@@ -60,20 +65,9 @@ func (s *Store) FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOt
 	return hasOwn, hasOther, nil
 }
 
-// queryProbes scans the only row of a query. Unlike QueryRow, it notices a pooler that leads to a standby.
-func (s *Store) queryProbes(ctx context.Context, into []any, query string, args ...any) error {
-	rows, err := s.writers.Query(ctx, query, args...)
-	if err != nil {
-		return err
-	}
-	_, err = pgx.ForEachRow(rows, into, func() error { return nil })
-	return err
-}
-
-// withProbes runs statements on the writer pool, which leads to the database that gets the commits. Calls take turns, so that
-// many peers cannot take all connections from the commits. Their failures never open the circuit breaker: a missing or locked
-// table of probes is no outage.
-func (s *Store) withProbes(ctx context.Context, run func(context.Context) error) error {
+// withProbes runs statements on p. Calls take turns, so that many peers cannot take all connections from the commits. Their
+// failures never open the circuit breaker: a missing or locked table of probes is no outage.
+func (s *Store) withProbes(ctx context.Context, p *pool, run func(context.Context) error) error {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	select {
@@ -85,5 +79,5 @@ func (s *Store) withProbes(ctx context.Context, run func(context.Context) error)
 	if err := s.Reachable(); err != nil {
 		return err
 	}
-	return retryIfBroken(ctx, s.writers, run)
+	return retryIfBroken(ctx, p, run)
 }

@@ -45,8 +45,9 @@ const (
 	forWriting
 )
 
-// chooseServer configures c to connect to the first server that accepts writes. If there is none, readers fall back to
-// a read-only primary. They never use a standby, because it may lag; see standby.go.
+// chooseServer configures c to connect to a server that accepts writes. If there is none, readers fall back to
+// a read-only primary. They never use a standby, because it may lag; see standby.go. source.steer decides among
+// several primaries.
 //
 // It leaves c unchanged and returns false if the store is read-only or target_session_attrs is set.
 func (o Options) chooseServer(c *pgx.ConnConfig, use purpose) bool {
@@ -89,7 +90,10 @@ func asksForAny(c *pgx.ConnConfig) bool {
 
 // keepConn reports whether a pooled connection may be reused. Connections to a read-only server expire, so that readers
 // move to a writable one.
-func keepConn(_ context.Context, c *pgx.Conn) (bool, error) {
+func (s *source) keepConn(_ context.Context, c *pgx.Conn) (bool, error) {
+	if s.chooser.Abandoned(c.PgConn()) {
+		return false, nil
+	}
 	since, readOnly := c.PgConn().CustomData()[readOnlySince].(time.Time)
 	return !readOnly || time.Since(since) < readOnlyConnLifetime, nil
 }

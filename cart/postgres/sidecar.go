@@ -62,6 +62,7 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	}
 	opts.ConnectTimeout = cmp.Or(opts.ConnectTimeout, config.ConnConfig.ConnectTimeout, sidecarConnectTimeout)
 	opts = opts.withDefaults()
+	src.chooser = src.newChooser(opts) // with the longer timeout
 	if !strings.Contains(url, "pool_max_conns=") {
 		config.MaxConns = sidecarConns
 	}
@@ -84,6 +85,9 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, lender: newLender(p, opts), reaper: newReaper(p, opts), stop: &stop}
 	s.running.Go(func() { s.reaper.run(running) })
 	s.running.Go(func() { s.lender.openSpares(running) })
+	if !opts.ReadOnly {
+		s.running.Go(func() { src.chooser.Watch(running) })
+	}
 	return s, nil
 }
 

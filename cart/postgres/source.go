@@ -18,6 +18,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+
+	"cartd/internal/engine/primary"
 )
 
 const (
@@ -36,6 +38,7 @@ type source struct {
 	file   string          // see [Options.URLFile]
 	log    *slog.Logger
 
+	chooser  *primary.Chooser
 	loggedIn atomic.Bool // some connection has succeeded
 
 	mu      sync.Mutex     // guards the fields below; held while the files are read, so that an older read cannot win
@@ -59,6 +62,7 @@ func newSource(url string, opts Options) (*source, error) {
 	warnOfExposure(&config.ConnConfig.Config, log)
 	warnOfUnreadVariables(log)
 	s := &source{config: config, url: url, log: log, latest: &config.ConnConfig.Config}
+	s.chooser = s.newChooser(opts.withDefaults())
 	if info, err := os.Stat(opts.URLFile); err != nil || info.Mode().IsRegular() { // a pipe can be read only once
 		s.file = opts.URLFile
 	}
@@ -198,8 +202,9 @@ func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
 	config.DialFunc = dial
 	settings := opts.forMigration(config)
 	connector := stdlib.GetConnector(*config,
-		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
+		stdlib.OptionBeforeConnect(func(ctx context.Context, c *pgx.ConnConfig) error {
 			s.renew(c)
+			s.steer(ctx, c)
 			return nil
 		}),
 		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {

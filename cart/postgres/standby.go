@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/retry"
+	"cartd/internal/engine/primary"
 )
 
 // While there is no primary, a store may read carts from a standby. It learns how far a standby is behind from probes: random
@@ -90,13 +90,6 @@ func newStandbys(s *Store) (*standbys, error) {
 	return all, nil
 }
 
-// restrictTo removes the connection attempts for all servers but the one at address.
-func restrictTo(c *pgconn.Config, address string) {
-	attempts := slices.DeleteFunc(targets(c), func(t *pgconn.FallbackConfig) bool { return hostPort(t.Host, t.Port) != address })
-	c.Host, c.Port, c.TLSConfig = attempts[0].Host, attempts[0].Port, attempts[0].TLSConfig
-	c.Fallbacks = attempts[1:]
-}
-
 // beginOnStandby is like begin, and overrides the default isolation level, because a standby rejects every serializable query. A
 // pooler would pass that setting on to other clients.
 func (p *pool) beginOnStandby(ctx context.Context, c *pgx.Conn) error {
@@ -133,6 +126,9 @@ func (all *standbys) writeProbes(ctx context.Context) {
 	for {
 		probe := writtenProbe{value: rand.Int64(), at: all.store.uptime()}
 		err := all.store.WriteProbe(ctx, probe.value)
+		if primary.IsFull(err) { // readers that are still connected keep getting responses, so the lag must still be measured
+			err = all.store.writeProbeOn(ctx, all.store.readers, probe.value)
+		}
 		all.recordProbe(probe, err)
 		if !retry.Sleep(ctx, all.probeEvery()) {
 			return

@@ -176,6 +176,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
 		s.standbys.start(running, &s.running)
+		s.running.Go(func() { src.chooser.Watch(running) })
 		s.running.Go(func() { s.labelLoop(running) })
 		s.running.Go(func() { s.reaper.run(running) })
 		s.running.Go(func() { s.foldLoop(running, cmp.Or(opts.foldAfter, foldAfter)) })

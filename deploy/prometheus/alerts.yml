@@ -123,6 +123,16 @@ groups:
           description: "Unsaved writes are held only in the memory of the nodes, and are lost if those nodes fail."
           runbook_url: docs/operations.md#the-database-is-down
 
+      - alert: CartdTwoPrimaries
+        expr: cartd_second_primary == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two PostgreSQL servers accept writes: stop {{ $labels.server }}"
+          description: "{{ $labels.instance }} uses {{ $labels.in_use }}. If that server fails, nodes may move to {{ $labels.server }}, which lacks the latest carts and sales."
+          runbook_url: docs/operations.md#two-database-servers-accept-writes
+
       - alert: CartdDatabaseEmptied
         expr: cartd_store_emptied == 1
         for: 30s

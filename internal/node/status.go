@@ -28,6 +28,7 @@ func (n *Node) Status() *status.Document {
 	doc.Pricing = n.pricingStatus(doc)
 	doc.Overload = n.overloadStatus(doc)
 	doc.Pools = n.poolStatus(doc)
+	doc.SecondPrimaries = n.secondPrimaries()
 	doc.AwaitingMigration = n.awaitingMigration()
 	doc.SharedAddress = n.sharedAddress.status(doc)
 	doc.UntrustedProxy = n.untrustedProxy.status(doc)

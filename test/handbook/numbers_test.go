@@ -44,6 +44,7 @@ func figures(t *testing.T) []figure {
 		{"single rejected carts every {10 s}", "cart/internal/resident", "QuarantineTicks * clock.Tick"},
 		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
 		{"nodes resume within {a second}", "cart/internal/commit", "MaxRetryDelay"},
+		{"inspect all listed servers every {5 s}", "internal/engine/primary", "surveyEvery"},
 		{"are rechecked every {30 s}", "cart/postgres", "recheckEvery"},
 		{"is replaced after {30 s}", "gossip/replication", "replaceAfter"},
 		{"is dropped after {3 s}", "gossip/replication", "deadAfter"},

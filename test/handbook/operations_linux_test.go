@@ -67,6 +67,8 @@ var drills = []drill{
 		[]string{"The database is down", "Carts are under-replicated"},
 		[]string{"CartdDatabaseDown", "CartdUnderReplicated"},
 	},
+	{"old-primary", oldPrimaryReturns, []string{"Two database servers accept writes"}, []string{"CartdTwoPrimaries"}},
+	{"old-primary-alone", onlyTheOldPrimaryIsLeft, []string{"Only an old primary is left"}, nil},
 	{"database-emptied", databaseIsEmptied, []string{"The database was emptied"}, []string{"CartdDatabaseEmptied"}},
 	{"writes-refused", writesAreRejected, []string{"Writes are rejected", "Requests fail"}, []string{"CartdWritesRefused", "CartdRequestsFail"}},
 	{"left-in-a-file", writesAreSpilled, []string{"A node left a spill file"}, nil},

@@ -14,6 +14,9 @@ const (
 	incarnation = timeline + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
 	unnoted     = "timeline IS DISTINCT FROM " + timeline
 
+	noteTimeline = "UPDATE cartd_ledger SET timeline = " + timeline +
+		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
+
 	// settling is an SQL condition that is true while other processes may still be abandoning their connections to the
 	// old primary.
 	settling = "coalesce(clock_timestamp() BETWEEN promoted_at AND promoted_at + INTERVAL '5 seconds', FALSE)"
@@ -132,8 +135,6 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)
 		return s, false, err
 	}
-	const note = "UPDATE cartd_ledger SET timeline = " + timeline +
-		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
 	s = server{db: w.db, expression: incarnation, secured: w.secured}
 	for {
 		var started time.Time
@@ -144,8 +145,17 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 		if err != nil || !timelineChanged {
 			return s, unsettled, err
 		}
-		if err := s.Run(ctx, sqlledger.Transaction{{SQL: note}}); err != nil {
+		if err := s.Run(ctx, sqlledger.Transaction{{SQL: noteTimeline}}); err != nil {
 			return s, false, err
 		}
+	}
+}
+
+// recordTimeline records the timeline for a node without Options.Lag, which still has to avoid an old primary. A command records
+// nothing, because the pause after a failover must begin when the first node arrives.
+func (w *watched) recordTimeline(ctx context.Context, s server) {
+	isNode := w.opts.Lazy && !w.opts.ReadOnly
+	if isNode && !w.hasTimelines {
+		w.db.RecordTimeline(func() error { return s.Run(ctx, sqlledger.Transaction{{SQL: noteTimeline}}) })
 	}
 }

@@ -89,12 +89,12 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 }
 
 // firstCheck runs the initial health check. With Options.Lazy it first pings the server with a short timeout, so that a
-// hung server does not delay the node's startup.
+// hung server does not delay the node's startup. It does wait if the primary has responded, and only another host is silent.
 func (w *watched) firstCheck(ctx context.Context) (server, error) {
 	if w.opts.Lazy {
 		briefly, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		if err := w.queryRow(briefly, "SELECT 1", nil); err != nil {
+		if err := w.queryRow(briefly, "SELECT 1", nil); err != nil && !w.db.Electing() {
 			return server{}, err
 		}
 	}

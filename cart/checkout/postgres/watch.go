@@ -15,6 +15,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
 	"cartd/internal/engine/additions"
+	"cartd/internal/engine/primary"
 )
 
 const (
@@ -97,6 +98,9 @@ func (w *watched) ID() (string, error) {
 
 // Connections implements [sqlledger.Ledger.Connections].
 func (w *watched) Connections() (pool, allowed int) { return w.db.MaxConns(), w.db.AllowedConns() }
+
+// Rivals implements [sqlledger.Ledger.Rivals].
+func (w *watched) Rivals() []primary.Rival { return w.db.Rivals() }
 
 func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
 	return w.run(ctx, t, unconfirmed)
@@ -226,6 +230,9 @@ func (w *watched) check(ctx context.Context) (s server, err error) {
 	}
 	if err == nil {
 		s, err = w.catchUp(ctx)
+	}
+	if err == nil {
+		w.recordTimeline(ctx, s)
 	}
 	if unsupported(err) || errors.Is(err, pgx.ErrNoRows) { // the database may have been replaced or truncated
 		w.isSetUp = false

@@ -1,5 +1,7 @@
 package sqlledger
 
+import "cartd/internal/engine/primary"
+
 // sharedDatabase is a [Database] on a server that many processes use.
 type sharedDatabase interface {
 	SetFollower(follower bool)
@@ -9,6 +11,7 @@ type sharedDatabase interface {
 	Resume(noticed HealthCheck)
 	RelievedSummary() *Summary
 	Connections() (pool, allowed int)
+	Rivals() []primary.Rival
 	AwaitingMigration() []string
 }
 
@@ -67,6 +70,14 @@ func (l *Ledger) Connections() (pool, allowed int) {
 		return db.Connections()
 	}
 	return 0, 0
+}
+
+// Rivals returns the writable servers that the ledger's URL lists beside the one in use. It does not query the database.
+func (l *Ledger) Rivals() []primary.Rival {
+	if db, ok := l.db.(sharedDatabase); ok {
+		return db.Rivals()
+	}
+	return nil
 }
 
 // AwaitingMigration names the features that wait for cartd migrate. It does not query the database.

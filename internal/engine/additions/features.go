@@ -14,6 +14,7 @@ var features = map[string]string{
 	"views":        "the views for operators",
 	"email_hashes": "fast search of carts by email",
 	"probes":       "comparing the nodes' databases",
+	"timelines":    "avoiding an old primary after a restart",
 
 	"outbox_index":      "fast webhooks behind abandoned carts",
 	"payments":          "payment attempts",

@@ -51,6 +51,7 @@ var (
 	mStoreUnreachable = describe("store_away_seconds", "How long the store has been unreachable; 0 while it is reachable.")
 	mStoreStalled     = describe("store_stalled_seconds",
 		"How long the store has completed no commit, whether or not it is reachable; 0 while commits succeed.")
+	mSecondPrimary    = describe("second_primary", "1 for each listed PostgreSQL server that accepts writes beside the one in use.", "server", "in_use")
 	mStoreEmptied     = describe("store_emptied", "Whether the database was emptied, and has been neither restored nor accepted.")
 	mStoreRefused     = describe("store_refused_carts", "Quarantined carts: the store rejects their changes but accepts those of other carts.")
 	mStoreLatency     = describe("store_commit_duration_seconds", "Duration of successful commits.")

@@ -90,6 +90,9 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreJournal, float64(s.Journal))
 		e.storeSpace(s)
 	}
+	for _, p := range doc.SecondPrimaries {
+		e.gauge(mSecondPrimary, 1, p.Server, p.InUse)
+	}
 	e.overload(doc.Overload)
 	e.audit(doc.Audit)
 	e.customers(doc.Customers)

@@ -32,8 +32,9 @@ type Document struct {
 	ChangeLog *ChangeLog `json:"change_log,omitempty"`
 	Zones     *Zones     `json:"zones,omitempty"`
 
-	Pools      []Pool      `json:"pools,omitempty"`
-	Departures []Departure `json:"departures,omitempty"`
+	Pools           []Pool          `json:"pools,omitempty"`
+	SecondPrimaries []SecondPrimary `json:"second_primaries,omitempty"`
+	Departures      []Departure     `json:"departures,omitempty"`
 
 	Settings           []Setting       `json:"settings,omitempty"` // only at /debug/cluster
 	OtherDatabases     []OtherDatabase `json:"other_databases,omitempty"`

@@ -1,0 +1,57 @@
+package postgres
+
+import (
+	"testing"
+	"time"
+
+	"cartd/cart/checkout/ledgertest"
+	"cartd/internal/testutil/pgtest"
+)
+
+func TestOldPrimaryReturns(t *testing.T) {
+	for _, lag := range []time.Duration{0, time.Hour} {
+		t.Run(lag.String(), func(t *testing.T) {
+			old := startServer(t)
+			opts := Options{Lag: lag, Lazy: true}
+			open(t, old.URL, Options{})
+			promoted := old.Standby(t)
+			url := old.Either(promoted)
+			running := open(t, url, opts)
+
+			old.Kill(t)
+			promoted.Promote(t)
+			running.await("the new timeline is recorded", func() bool {
+				rows, _ := pgtest.Count(promoted.URL, "cartd_ledger WHERE timeline = '00000002'")
+				return rows == 1
+			})
+			running.stats() // waits for the end of the pause
+			sold := running.Buy(ledgertest.Fresh("ann"))
+			old.Restart(t)
+			running.await("the old primary is reported", func() bool { return len(running.l.Rivals()) == 1 })
+
+			promoted.Stop(t)
+			running.await("the ledger is unavailable", func() bool {
+				_, err := running.l.ID(t.Context())
+				return err != nil
+			})
+			promoted.Restart(t)
+			for _, n := range []node{running, open(t, url, opts)} {
+				n.stats()
+				n.Refuse(sold.Rival(), sold)
+			}
+			reader := open(t, url, Options{ReadOnly: true})
+			reader.Equal("the sale", reader.Get(sold), running.Get(sold))
+			if rows, err := pgtest.Count(old.URL, "cartd_ledger_checkouts"); rows > 0 || err != nil {
+				t.Errorf("the old primary has %d checkouts; error: %v", rows, err)
+			}
+		})
+	}
+}
+
+func TestStartBesideASilentStandby(t *testing.T) {
+	primary := startServer(t)
+	standby := primary.Standby(t)
+	standby.Pause(t)
+	defer standby.Resume(t)
+	open(t, primary.Either(standby), Options{Lazy: true}).Buy(ledgertest.Fresh("ann"))
+}

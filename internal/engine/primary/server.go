@@ -1,0 +1,111 @@
+package primary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// identity is the same for all routes to one running primary. It is zero for a server that the rule ignores.
+type identity struct {
+	system   int64
+	timeline int64
+	started  int64 // in Unix microseconds
+}
+
+// server is the result of inspecting one host.
+type server struct {
+	identity
+	host     string
+	standby  bool
+	writable bool
+	written  int64 // the latest timeline in its history on which a node has written; 0 if unknown
+	locked   bool  // a record could not be read, so written may be too low
+	err      error // why the host could not be inspected
+}
+
+// used reports whether a node has written on the server's own timeline.
+func (s server) used() bool { return s.written == s.timeline }
+
+// full reports whether the server runs, but has no free connections.
+func (s server) full() bool { return IsFull(s.err) }
+
+// IsFull reports whether a server or PgBouncer has refused a connection because it has too many.
+func IsFull(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	return e.Code == "53300" || strings.Contains(e.Message, "no more connections allowed")
+}
+
+const (
+	// The timeline in pg_control_checkpoint is outdated for minutes after a promotion, so this takes it from the WAL file's name.
+	timeline = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::BIT(32)::BIGINT"
+	system   = "(SELECT system_identifier FROM pg_control_system())"
+
+	// selectIdentity returns no row on a standby, which would reject it under SERIALIZABLE. It reads no table, so no lock can
+	// delay a connection.
+	selectIdentity = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+		SELECT ` + system + `, ` + timeline + `, (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::BIGINT,
+			(current_setting('transaction_read_only') = 'off')::INT
+		WHERE NOT pg_is_in_recovery()`
+)
+
+// identify inspects the server behind conn, apart from its records.
+func identify(ctx context.Context, host string, conn *pgconn.PgConn) server {
+	s := server{host: host}
+	row, err := queryIntegers(ctx, conn, selectIdentity)
+	switch {
+	case isUnsupported(err):
+	case err != nil:
+		s.err = err
+	case len(row) == 0:
+		s.standby = true
+	default:
+		s.identity = identity{system: row[0], timeline: row[1], started: row[2]}
+		s.writable = row[3] == 1
+	}
+	return s
+}
+
+// isUnsupported reports whether a statement needs a function, a privilege or a lock that this session cannot have.
+func isUnsupported(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	switch class := e.Code[:min(2, len(e.Code))]; class {
+	case "08", "53", "57": // the connection, the server's resources, a shutdown or a timeout
+		return false
+	}
+	return true
+}
+
+// queryIntegers returns the first row of the last statement in sql, with 0 for NULL. The statements share one transaction and
+// one round trip, and leave no state in a pooler's session.
+func queryIntegers(ctx context.Context, conn *pgconn.PgConn, sql string) ([]int64, error) {
+	results, err := conn.Exec(ctx, sql).ReadAll()
+	if err != nil || len(results) == 0 {
+		return nil, err
+	}
+	rows := results[len(results)-1].Rows
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	integers := make([]int64, len(rows[0]))
+	for i, text := range rows[0] {
+		if text == nil {
+			continue
+		}
+		integers[i], err = strconv.ParseInt(string(text), 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("inspect the server: %w", err)
+		}
+	}
+	return integers, nil
+}

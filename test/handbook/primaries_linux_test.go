@@ -1,0 +1,70 @@
+package handbook
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// failedOverSite is a region whose standby has been promoted, and whose old primary runs again.
+type failedOverSite struct {
+	*harness.Site
+	promoted *pgtest.Server
+	oldURL   string
+}
+
+func (in *incident) failOverAndBoot() failedOverSite {
+	s := failedOverSite{Site: in.site(3)}
+	s.oldURL = s.URL
+	s.Administer("ALTER ROLE cartd REPLICATION")
+	address := harness.NewHost()
+	s.promoted = s.Server.StandbyWith(in.t, pgtest.Options{Address: address})
+	s.URL = strings.TrimSuffix(s.URL, "/cartd") + "," + address + "/cartd"
+	in.start(s.Site)
+
+	s.Server.Stop(in.t)
+	s.promoted.Promote(in.t)
+	s.Machines[0].Insist("POST", s.Machines[0].Create(1)+"/line-items", oneUnit)
+	in.awaitResolved()
+	s.Server.Restart(in.t)
+	return s
+}
+
+func oldPrimaryReturns(in *incident) {
+	s := in.failOverAndBoot()
+	in.awaitStatus("two database servers accept writes", "an old primary")
+	in.awaitFiring("CartdTwoPrimaries")
+	in.shoppers.Served()
+
+	stray := harness.StartOn(in.t, "--database-url", s.oldURL)
+	cart := stray.Create(1)
+	stray.Terminate()
+	in.awaitResponse(s.Machines[0].Process, cart, http.StatusNotFound, "")
+	in.o.Set("COPY", s.oldURL)
+	in.Inline("cartd restore …").Succeeds()
+	in.awaitResponse(s.Machines[0].Process, cart, http.StatusOK, "")
+
+	in.o.StandIn("systemctl", func(args ...string) error {
+		if !slices.Equal(args, []string{"disable", "--now", "postgresql"}) {
+			return fmt.Errorf("unknown command %q", args)
+		}
+		s.Server.Stop(in.t)
+		return nil
+	})
+	in.Inline("systemctl disable --now postgresql").Succeeds()
+}
+
+func onlyTheOldPrimaryIsLeft(in *incident) {
+	s := in.failOverAndBoot()
+	s.promoted.Kill(in.t)
+	in.awaitStatus("to accept their loss")
+	in.shoppers.Served()
+	for _, m := range s.Machines {
+		m.Restart()
+		in.awaitResponse(m.Process, "/readyz", http.StatusOK, "")
+	}
+}
