@@ -55,6 +55,10 @@
 //     again after all nodes were killed and restarted.
 //   - The affected region's nodes never have more carts in memory than the visits so far explain.
 //
+// The scenario old-primary adds purchases. It promotes the standby, boots the old primary, replaces all connections and restarts
+// a node. The responses and the carts are checked as above. No order can be placed again, the old primary gains no row, and
+// every node reports it.
+//
 // # Running the tests
 //
 //	make chaos                                      all nemeses, for 15 s each

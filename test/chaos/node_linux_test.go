@@ -207,7 +207,8 @@ type status struct {
 		Unsaved  int
 		Retained struct{ Carts int }
 	}
-	Store struct{ Reachable, Recovering bool }
+	Store           struct{ Reachable, Recovering bool }
+	SecondPrimaries []struct{ Server string } `json:"second_primaries"`
 }
 
 // cartsInMemory returns a lower bound for the carts that the node holds. A retained cart may also be resident.

@@ -37,6 +37,7 @@ type outage struct {
 	name    string
 	regions int  // a single region has a standby, which is promoted at the end of the outage
 	hangs   bool // the database is suspended instead of killed
+	returns bool // the standby is promoted at once, and the old primary returns
 }
 
 var outages = []outage{
@@ -44,6 +45,7 @@ var outages = []outage{
 	{name: "regions-hung", regions: 3, hangs: true},
 	{name: "standby-killed", regions: 1},
 	{name: "standby-hung", regions: 1, hangs: true},
+	{name: "old-primary", regions: 1, returns: true},
 }
 
 // TestOutage checks that every kind of shopper can add and log in while a region has no database.
@@ -65,6 +67,10 @@ func TestOutage(t *testing.T) {
 			n := nemesis{name: o.name, regions: o.regions, roomyStandby: o.regions == 1, flags: merchant.Args()}
 			c := newCluster(t, p, n, seed, *chaosOutage)
 			r := outageRun{cluster: c, hangs: o.hangs, affected: c.regions[0], crowd: harness.NewCrowd(t, merchant, requestTimeout)}
+			if o.returns {
+				r.runOldPrimary(merchant)
+				return
+			}
 			r.run()
 		})
 	}
