@@ -6,5 +6,6 @@
 //
 // Anonymous shoppers choose the SKUs, and the shop may hang, so everything here has a limit: the cache (cache.go), the
 // queued lookups (lane.go), the requests in flight and the waiting callers (slots.go). Checkouts have limits of their
-// own, so other traffic cannot starve them.
+// own, so other traffic cannot starve them. The shop has one queue for all calls, though, so display quotes are held back
+// while that queue is long (display.go).
 package backend

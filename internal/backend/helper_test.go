@@ -186,18 +186,30 @@ func numbered(prefix string, n int) []rules.Item {
 }
 
 // mugCart returns a cart with two mugs at 14.00 EUR.
-func mugCart(t testing.TB) *rules.View {
+func mugCart(t testing.TB, more ...rules.Step) *rules.View {
 	t.Helper()
 	editor := rules.Editor{Replica: 1, Limits: rules.DefaultLimits, Trusted: true, Clock: time.Now, Now: rules.Moment{Time: time.Now()}}
 	line := rules.LineRef{SKU: "MUG", Options: item("", "engraving", private).Options}
 	add := rules.Add{Line: line, Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 1400, Currency: "EUR"}}}
-	created, err := editor.Create(t.Context(), "EUR", rules.NewToken(), []rules.Step{{Command: add}})
+	created, err := editor.Create(t.Context(), "EUR", rules.NewToken(), append([]rules.Step{{Command: add}}, more...))
 	if err != nil {
 		t.Fatal(err)
 	}
 	v := new(rules.View)
 	v.Read(rules.NewID(), created.State, editor.Limits)
 	return v
+}
+
+// cartAt returns a mugCart with the given progress.
+func cartAt(t testing.TB, at progress) *rules.View {
+	t.Helper()
+	switch at {
+	case inForm:
+		return mugCart(t, rules.Step{Command: rules.Update{Email: new(new("ann@example.com"))}})
+	case addressed:
+		return mugCart(t, rules.Step{Command: rules.Update{ShippingAddress: new(&rules.Address{Line1: "Street 1", City: "Berlin", Country: "DE"})}})
+	}
+	return mugCart(t)
 }
 
 func hasCause(err error, want Cause) bool {

@@ -24,6 +24,7 @@ type Stats struct {
 	LastError    error            // of the latest failed request, or nil
 	LastErrorAt  time.Time
 	FailingSince time.Time // zero if the latest request succeeded
+	LastHeld     time.Time // when a display quote was last shed because calls were queuing at the shop
 	LastWarning  error     // the latest fault in a response that was usable without the faulty part, or nil
 }
 

@@ -106,6 +106,7 @@ func (n *Node) pricingStatus(doc *status.Document) *status.Pricing {
 func endpointStatus(doc *status.Document, name string, s backend.Stats) status.Endpoint {
 	return status.Endpoint{
 		Name: name, Requests: s.Latencies.Count, Seconds: s.Latencies.Sum.Seconds(), Errors: s.Errors, Shed: s.Shed, Latencies: s.Latencies,
+		LastHeld:  adjustToClock(doc, s.LastHeld),
 		LastError: errorText(s.LastError), LastErrorAt: adjustToClock(doc, s.LastErrorAt), FailingSince: adjustToClock(doc, s.FailingSince),
 	}
 }

@@ -43,6 +43,7 @@ type Endpoint struct {
 	LastError    string    `json:"last_error,omitempty"`
 	LastErrorAt  time.Time `json:"last_error_at,omitzero"`
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the latest request succeeded
+	LastHeld     time.Time `json:"last_held,omitzero"`     // when a display quote was last shed because calls were queuing at the shop
 
 	Latencies cart.Latencies `json:"-"`
 }
@@ -80,6 +81,10 @@ func (all *findings) pricing(doc *Document) {
 		all.add(OK, "shop", "nodes of an older release may open checkouts without asking the shop; finish the upgrade")
 	}
 	for _, e := range p.Endpoints {
+		if !e.LastHeld.IsZero() && doc.since(e.LastHeld) <= recentFailure { // OK, because restarting a node does no harm
+			all.add(OK, "shop", "the shop's back end is the bottleneck, so some carts show no total, and buyers go first; "+
+				"give it more workers, or speed up its quote endpoint")
+		}
 		switch {
 		case e.LastError == "" || doc.since(e.LastErrorAt) > recentFailure:
 		case !p.Sample && !e.FailingSince.IsZero() && e.LastErrorAt.Sub(e.FailingSince) >= transientLimit:

@@ -1,0 +1,280 @@
+package backend
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/quote"
+	"cartd/cart/rules"
+	"cartd/internal/testutil"
+)
+
+const ms = time.Millisecond
+
+// call is what the cost of a call can depend on.
+type call struct {
+	at        time.Duration // since the start
+	luck      float64       // from 0 to 1
+	addressed bool
+}
+
+// crowd describes shoppers and a back end with one queue, whose workers finish a call even if its caller has left.
+type crowd struct {
+	nodes, workers int
+	cost           func(call) time.Duration
+	perSecond      float64 // new shoppers, of whom every fourth buys
+}
+
+func costing(d time.Duration) func(call) time.Duration { return func(call) time.Duration { return d } }
+
+// crowdRun is a crowd in progress.
+type crowdRun struct {
+	crowd
+	t       *testing.T
+	began   time.Time
+	busy    chan struct{} // has one element for each busy worker
+	clients []*Quotes
+	carts   [progresses]*rules.View
+	running sync.WaitGroup
+
+	quotes, lost, buyers, orders atomic.Int64
+
+	mu     sync.Mutex
+	random *rand.Rand
+	pages  []time.Duration // how long each waited for a worker
+}
+
+func (c crowd) start(t *testing.T) *crowdRun {
+	r := &crowdRun{crowd: c, t: t, began: time.Now(), busy: make(chan struct{}, c.workers), random: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
+	shop := newShop(t, func(w http.ResponseWriter, request *http.Request) {
+		body, _ := io.ReadAll(request.Body)
+		r.work(strings.Contains(string(body), "Berlin"))
+		_, _ = io.WriteString(w, "{}")
+	})
+	for range cmp.Or(c.nodes, 1) {
+		r.clients = append(r.clients, shop.quotes())
+	}
+	for at := range progresses {
+		r.carts[at] = cartAt(t, at)
+	}
+	return r
+}
+
+func (r *crowdRun) luck() float64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.random.Float64()
+}
+
+func (r *crowdRun) work(addressed bool) {
+	r.busy <- struct{}{}
+	time.Sleep(r.cost(call{time.Since(r.began), r.luck(), addressed}))
+	<-r.busy
+}
+
+func (r *crowdRun) quote(p quote.Purpose, at progress) (hasTotal bool) {
+	ctx, cancel := context.WithTimeout(r.t.Context(), quote.DefaultTimeout)
+	defer cancel()
+	_, err := r.clients[int(r.luck()*float64(len(r.clients)))].Quote(ctx, p, r.carts[at])
+	r.quotes.Add(1)
+	if err != nil {
+		r.lost.Add(1)
+	}
+	return err == nil
+}
+
+func (r *crowdRun) visit(buys bool) {
+	for range 2 {
+		r.quote(quote.Display, browsing)
+		time.Sleep(time.Second)
+	}
+	if !buys {
+		return
+	}
+	r.buyers.Add(1)
+	for range 4 {
+		r.running.Go(func() { r.quote(quote.Display, inForm) })
+		time.Sleep(1500 * ms)
+	}
+	givesUp := time.Now().Add(30 * time.Second)
+	for _, p := range []quote.Purpose{quote.Display, quote.Checkout} {
+		for !r.quote(p, addressed) {
+			time.Sleep(2500 * ms)
+			if time.Now().After(givesUp) {
+				return
+			}
+		}
+	}
+	for range 2 { // a webhook beside each call to the payment endpoint
+		r.running.Go(func() { r.work(false) })
+		r.work(false)
+	}
+	if time.Now().Before(givesUp) {
+		r.orders.Add(1)
+	}
+}
+
+func (r *crowdRun) viewPage() {
+	began := time.Now()
+	r.busy <- struct{}{}
+	<-r.busy
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pages = append(r.pages, time.Since(began))
+}
+
+// run sends shoppers at irregular intervals for d, and waits for them.
+func (r *crowdRun) run(d time.Duration) {
+	for i := range int(r.perSecond * d.Seconds()) {
+		r.running.Go(func() { r.visit(i%4 == 0) })
+		r.running.Go(r.viewPage)
+		time.Sleep(time.Duration(2 * r.luck() / r.perSecond * float64(time.Second)))
+	}
+	r.running.Wait()
+	slices.Sort(r.pages)
+	r.t.Logf("%d of %d buyers ordered, %d of %d quotes were lost, and pages waited %v at the p90",
+		r.orders.Load(), r.buyers.Load(), r.lost.Load(), r.quotes.Load(), r.slowPage().Round(ms))
+}
+
+func (r *crowdRun) slowPage() time.Duration { return r.pages[len(r.pages)*9/10] }
+
+func anyCost(c call) time.Duration { return 20*ms + time.Duration(c.luck*float64(1500*ms)) }
+
+func addressesCost(c call) time.Duration {
+	if c.addressed {
+		return time.Second
+	}
+	return 100 * ms
+}
+
+func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
+	for name, test := range map[string]struct {
+		crowd
+		orders int64
+		pages  time.Duration
+	}{
+		"one node":                     {crowd{1, 4, costing(200 * ms), 8}, 114, 1500 * ms},
+		"three nodes":                  {crowd{3, 4, costing(200 * ms), 8}, 114, 1500 * ms},
+		"barely too many":              {crowd{1, 4, costing(200 * ms), 5}, 72, 1500 * ms},
+		"twice the crowd":              {crowd{1, 4, costing(200 * ms), 16}, 120, 3 * time.Second},
+		"twice the crowd, on three":    {crowd{3, 4, costing(200 * ms), 16}, 120, 3 * time.Second},
+		"one worker":                   {crowd{1, 1, costing(200 * ms), 2}, 28, 3 * time.Second},
+		"carts differ in cost":         {crowd{1, 16, anyCost, 8}, 114, 1500 * ms},
+		"addresses are more expensive": {crowd{1, 6, addressesCost, 8}, 114, 1500 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := test.start(t)
+				r.run(time.Minute)
+				if r.orders.Load() < test.orders || r.slowPage() > test.pages {
+					t.Errorf("want %d orders, and pages within %v", test.orders, test.pages)
+				}
+			})
+		})
+	}
+}
+
+func TestBackEndWithRoomLosesNoQuote(t *testing.T) {
+	slowsDown := func(c call) time.Duration {
+		if c.at < 20*time.Second {
+			return 50 * ms
+		}
+		return 1300*ms + time.Duration(c.luck*float64(200*ms))
+	}
+	rarelyCheap := func(c call) time.Duration {
+		if c.luck < 0.1 {
+			return 10 * ms
+		}
+		return time.Second + time.Duration(c.luck*float64(500*ms))
+	}
+	for name, c := range map[string]crowd{
+		"small":                        {1, 4, costing(200 * ms), 3},
+		"slow":                         {1, 100, costing(1200 * ms), 8},
+		"suddenly slow":                {1, 100, slowsDown, 8},
+		"carts differ in cost":         {1, 100, anyCost, 8},
+		"a few carts differ in cost":   {3, 100, anyCost, 3},
+		"few carts are cheap":          {1, 100, rarelyCheap, 8},
+		"few of a few carts are cheap": {3, 100, rarelyCheap, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := c.start(t)
+				r.run(time.Minute)
+				if r.lost.Load() > 0 {
+					t.Error("want no lost quote")
+				}
+			})
+		})
+	}
+}
+
+// Each burst ends shortly before its last quote would have timed out in the shop's own queue.
+func TestBurstLosesNoQuote(t *testing.T) {
+	for _, seconds := range []int{0, 1, 2, 4, 8} {
+		synctest.Test(t, func(t *testing.T) {
+			r := crowd{workers: 4, cost: costing(200 * ms)}.start(t)
+			quotes := 28 + 20*seconds
+			for range quotes {
+				r.running.Go(func() { r.quote(quote.Display, browsing) })
+				testutil.Sleep(time.Duration(seconds) * time.Second / time.Duration(quotes))
+			}
+			r.running.Wait()
+			if lost := r.lost.Load(); lost > 0 {
+				t.Errorf("%d of %d quotes within %d s were lost", lost, quotes, seconds)
+			}
+		})
+	}
+}
+
+func TestQuotesReturnAfterTheCrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := crowd{workers: 4, cost: costing(200 * ms), perSecond: 8}.start(t)
+		r.run(20 * time.Second)
+		if r.clients[0].Stats().LastHeld.IsZero() {
+			t.Error("the statistics do not show that quotes were held back")
+		}
+		r.lost.Store(0)
+		r.perSecond = 3
+		r.run(20 * time.Second)
+		if r.lost.Load() > 0 {
+			t.Error("want no lost quote")
+		}
+	})
+}
+
+func TestAbandonedQuoteKeepsItsPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
+		q, v := s.quotes(), mugCart(t)
+		for range 2 * maxQuoteRequests {
+			ctx, leave := context.WithCancel(t.Context())
+			time.AfterFunc(ms, leave)
+			_, _ = q.Quote(ctx, quote.Display, v)
+		}
+		s.wantRequests(maxQuoteRequests)
+	})
+}
+
+func TestBuyersPassAFullQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := crowd{workers: 100, cost: costing(400 * ms)}.start(t)
+		for range 2 * maxQuoteCalls {
+			r.running.Go(func() { r.quote(quote.Display, browsing) })
+		}
+		synctest.Wait()
+		if !r.quote(quote.Display, inForm) {
+			t.Error("a cart with an email got no total")
+		}
+		r.running.Wait()
+	})
+}

@@ -1,0 +1,180 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/internal/engine/adaptive"
+)
+
+// progress says how close a cart is to an order. Display quotes with more progress go first. They often cost the shop more too,
+// because it calculates shipping and tax.
+type progress int
+
+const (
+	browsing  progress = iota
+	inForm             // the cart has an email or a part of an address
+	addressed          // it has a street and a city
+	progresses
+)
+
+func (p progress) String() string { return [...]string{"browsing", "in the form", "addressed"}[p] }
+
+func progressOf(v *rules.View) progress {
+	_, hasEmail := v.Email()
+	shipping, hasShipping := v.ShippingAddress()
+	billing, hasBilling := v.BillingAddress()
+	complete := func(a rules.Address) bool { return a.Line1 != "" && a.City != "" }
+	switch {
+	case complete(shipping), complete(billing):
+		return addressed
+	case hasEmail, hasShipping, hasBilling:
+		return inForm
+	}
+	return browsing
+}
+
+// displayQueue keeps display quotes from filling the shop's own queue, in which checkouts, payments and the shop's pages would
+// wait behind them.
+type displayQueue struct {
+	endpoint *endpoint
+
+	mu       sync.Mutex
+	limit    *adaptive.Limit
+	inFlight int
+	waiting  [progresses][]*permit // oldest first
+	shedAt   time.Time
+	heldAt   time.Time // when a quote was last shed under a lowered limit
+}
+
+// permit is the right to send one display quote.
+type permit struct {
+	progress progress
+	decided  chan struct{} // closed when it leaves the queue
+	began    time.Time     // zero unless it was granted
+	inFlight int
+}
+
+func newDisplayQueue(e *endpoint) *displayQueue {
+	return &displayQueue{endpoint: e, limit: adaptive.New(adaptive.Options{Min: 1, Max: maxQuoteRequests, Timeout: e.opts.Timeout})}
+}
+
+// acquire waits for a permit, which the caller must release. It gives up when too little time would be left for the call.
+func (q *displayQueue) acquire(ctx context.Context, at progress) (*permit, error) {
+	p := &permit{progress: at, decided: make(chan struct{})}
+	maxWait := q.enqueue(p)
+	select {
+	case <-p.decided:
+	case <-time.After(maxWait):
+	case <-ctx.Done():
+	}
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !p.began.IsZero() {
+		return p, nil
+	}
+	q.waiting[at] = slices.DeleteFunc(q.waiting[at], func(other *permit) bool { return other == p })
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
+	}
+	q.shedAt = time.Now()
+	if _, lowered := q.limit.Value(q.shedAt); lowered {
+		q.heldAt = q.shedAt
+	}
+	return nil, q.endpoint.shed()
+}
+
+// enqueue adds p to the queue, and returns how long it may wait.
+func (q *displayQueue) enqueue(p *permit) time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	now := time.Now()
+	q.waiting[p.progress] = append(q.waiting[p.progress], p)
+	q.grantLocked(now)
+	if p.began.IsZero() {
+		q.limit.Exhausted(now)
+		q.trimLocked()
+	}
+	timeout := q.endpoint.opts.Timeout
+	_, lowered := q.limit.Value(now)
+	least, most := q.limit.Expected(p.progress.String())
+	switch {
+	case !lowered:
+		return timeout / 4
+	case q.sheddingLocked(now):
+		return max(timeout/4, timeout-most)
+	}
+	return max(timeout/4, timeout-least) // as long as it could have waited in the shop's own queue
+}
+
+func (q *displayQueue) sheddingLocked(now time.Time) bool {
+	return now.Sub(q.shedAt) < q.endpoint.opts.Timeout
+}
+
+// trimLocked turns away the newest call with the least progress, if there are too many calls.
+func (q *displayQueue) trimLocked() {
+	calls := q.inFlight
+	for _, waiting := range q.waiting {
+		calls += len(waiting)
+	}
+	if calls <= maxQuoteCalls {
+		return
+	}
+	for at := range progresses {
+		if n := len(q.waiting[at]); n > 0 {
+			close(q.takeLocked(at, n-1).decided)
+			return
+		}
+	}
+}
+
+// grantLocked grants permits up to the limit. A burst is served in order. Once calls are being shed, the newest goes first,
+// because it has the most time left.
+func (q *displayQueue) grantLocked(now time.Time) {
+	limit, _ := q.limit.Value(now)
+	newestFirst := q.sheddingLocked(now)
+	for at := progresses - 1; at >= browsing; at-- {
+		for len(q.waiting[at]) > 0 && q.inFlight < limit {
+			next := 0
+			if newestFirst {
+				next = len(q.waiting[at]) - 1
+			}
+			p := q.takeLocked(at, next)
+			q.inFlight++
+			p.began = now
+			p.inFlight = q.inFlight
+			close(p.decided)
+		}
+	}
+}
+
+func (q *displayQueue) takeLocked(at progress, i int) *permit {
+	p := q.waiting[at][i]
+	q.waiting[at] = slices.Delete(q.waiting[at], i, i+1)
+	return p
+}
+
+// release ends a call, whose result was err.
+func (q *displayQueue) release(p *permit, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	now := time.Now()
+	took := now.Sub(p.began)
+	if err == nil || took >= q.endpoint.opts.Timeout {
+		q.limit.Record(now, adaptive.Sample{Kind: p.progress.String(), Took: took, InFlight: p.inFlight})
+	}
+	q.inFlight--
+	q.grantLocked(now)
+}
+
+// lastHeld returns when a quote was last held back because of the shop's queue.
+func (q *displayQueue) lastHeld() time.Time {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.heldAt
+}

@@ -1,0 +1,206 @@
+// Package adaptive finds from a server's response times how many calls it can have in flight without a long queue.
+//
+// # The signal
+//
+// A queue delays every call, and an expensive call delays only itself. So the queue delay of a short window is the least by which
+// any of its responses exceeded the base, which is the fastest response to a call of the same kind.
+//
+// # When the limit applies
+//
+// A server that has merely become slower shows a delay too, and holding calls back would not help it. But its delay jumps and
+// stays, whereas a queue keeps growing. The limit therefore applies only after the delay has risen several times in a row, or once
+// calls are lost anyway. It ends when no call has had to wait for a while.
+//
+// Meanwhile, each window scales the calls in flight by the ratio of the wanted response time to the actual one (Little's law).
+// Adding one call after each good window makes several nodes converge on equal shares. A delay that no limit reduces becomes part
+// of the base.
+//
+// Limiters in the style of TCP Vegas move by a few calls for every dozens of responses. For a server with four workers, that
+// takes longer than a launch.
+package adaptive
+
+import (
+	"maps"
+	"math"
+	"time"
+)
+
+const (
+	// A window ends after minWindow if it has minSamples, and otherwise after maxWindow.
+	minWindow, maxWindow = 400 * time.Millisecond, 2 * time.Second
+	minSamples           = 4
+
+	// maxTolerance is the queue delay that the limit allows. A short queue keeps the server's workers busy.
+	maxTolerance = 400 * time.Millisecond
+
+	rebaseAfter  = 8 * time.Second  // of a delay above the tolerance
+	releaseAfter = 10 * time.Second // without a call that had to wait
+)
+
+// Options configures a [Limit].
+type Options struct {
+	Min, Max int
+	Timeout  time.Duration // after which the caller gives up on a call
+}
+
+// Sample describes a call that succeeded or timed out. Other failures say nothing about a queue.
+type Sample struct {
+	Kind     string // calls of different kinds may differ in cost
+	Took     time.Duration
+	InFlight int // when the call began, including itself
+}
+
+// Limit is the number of calls that may be in flight. It is not safe for concurrent use.
+type Limit struct {
+	opts   Options
+	bases  map[string]time.Duration // by kind
+	window window
+	delay  time.Duration // of the previous window
+
+	trend trend
+
+	limit    int // 0 unless it applies
+	neededAt time.Time
+	goodAt   time.Time                // when the delay was last tolerable
+	fastest  map[string]time.Duration // since goodAt, by kind
+}
+
+// window sums up consecutive samples.
+type window struct {
+	began     time.Time
+	samples   int
+	timeouts  int
+	inFlight  int
+	took      time.Duration
+	delay     time.Duration // the least
+	exhausted bool          // a call had to wait
+}
+
+// New returns a limit of o.Max.
+func New(o Options) *Limit {
+	return &Limit{opts: o, bases: make(map[string]time.Duration), fastest: make(map[string]time.Duration)}
+}
+
+// Value returns the limit, and whether the server's queue has lowered it.
+func (l *Limit) Value(now time.Time) (limit int, lowered bool) {
+	if l.limit == 0 || now.Sub(l.neededAt) > releaseAfter {
+		return l.opts.Max, false
+	}
+	return l.limit, true
+}
+
+// Exhausted notes that a call has to wait, because the limit is reached.
+func (l *Limit) Exhausted(now time.Time) {
+	l.window.exhausted = true
+	if _, lowered := l.Value(now); lowered {
+		l.neededAt = now
+	}
+}
+
+// Expected returns how long a call takes without a queue, and with the queue that the limit allows.
+func (l *Limit) Expected(kind string) (least, most time.Duration) {
+	return l.bases[kind], l.bases[kind] + l.tolerance()
+}
+
+// Delayed reports whether the latest responses suggest a queue, even if the limit does not apply yet.
+func (l *Limit) Delayed() bool { return l.delay > l.tolerance()/2 }
+
+// tolerance leaves the slowest kind of call a margin before its timeout.
+func (l *Limit) tolerance() time.Duration {
+	tolerance := maxTolerance
+	for _, base := range l.bases {
+		tolerance = min(tolerance, (l.opts.Timeout-base)/3)
+	}
+	return max(tolerance, maxTolerance/4)
+}
+
+// Record adds the sample of a call that has just ended.
+func (l *Limit) Record(now time.Time, s Sample) {
+	timedOut := s.Took >= l.opts.Timeout
+	if !timedOut {
+		l.learn(s)
+	}
+	w := &l.window
+	stale := now.Sub(w.began) > releaseAfter
+	if stale {
+		*w = window{began: now, delay: math.MaxInt64}
+	}
+	w.samples++
+	w.inFlight += s.InFlight
+	w.took += s.Took
+	w.delay = min(w.delay, s.Took-l.bases[s.Kind])
+	if timedOut {
+		w.timeouts++
+	}
+
+	age := now.Sub(w.began)
+	complete := age >= minWindow && w.samples >= minSamples
+	if complete || age >= maxWindow {
+		l.conclude(now)
+		*w = window{began: now, delay: math.MaxInt64}
+	}
+}
+
+// learn updates the fastest responses.
+func (l *Limit) learn(s Sample) {
+	_, known := l.bases[s.Kind]
+	lower(l.bases, s.Kind, s.Took)
+	lower(l.fastest, s.Kind, s.Took)
+	if !known && l.delay > l.tolerance()/3 { // the call has probably queued, so another kind is the better guess
+		for _, base := range l.bases {
+			lower(l.bases, s.Kind, base)
+		}
+	}
+}
+
+func lower(minima map[string]time.Duration, kind string, d time.Duration) {
+	if least, known := minima[kind]; !known || d < least {
+		minima[kind] = d
+	}
+}
+
+// conclude applies the window that has just ended.
+func (l *Limit) conclude(now time.Time) {
+	w := &l.window
+	l.delay = w.delay
+	l.trend.add(now, w, l.tolerance()/3)
+	_, lowered := l.Value(now)
+	tolerable := w.delay <= l.tolerance()
+	if tolerable || !lowered {
+		l.goodAt = now
+		clear(l.fastest)
+	}
+	switch {
+	case !lowered && l.isQueuing():
+		l.neededAt = now
+		l.set(w.inFlightFor(l.tolerance()))
+	case !lowered:
+	case tolerable:
+		l.set(max(l.limit, w.inFlightFor(l.tolerance())+1))
+	case now.Sub(l.goodAt) < rebaseAfter:
+		l.set(min(l.limit, w.inFlightFor(l.tolerance()/2)))
+	default:
+		maps.Copy(l.bases, l.fastest)
+		l.goodAt = now
+		clear(l.fastest)
+	}
+}
+
+func (l *Limit) set(limit int) { l.limit = min(max(limit, l.opts.Min), l.opts.Max) }
+
+func (w *window) meanInFlight() float64 { return float64(w.inFlight) / float64(w.samples) }
+
+// inFlightFor estimates how many calls in flight would have caused the given queue delay.
+func (w *window) inFlightFor(delay time.Duration) int {
+	took := max(w.took/time.Duration(w.samples), time.Millisecond)
+	wanted := took - w.delay + delay
+	return int(w.meanInFlight() * float64(wanted) / float64(took))
+}
+
+// isQueuing reports whether the window shows a queue that needs the limit.
+func (l *Limit) isQueuing() bool {
+	w := &l.window
+	allTimedOut := w.timeouts == w.samples && w.samples >= minSamples
+	long := w.delay > 2*l.tolerance()
+	return long && (l.trend.growing(w) || allTimedOut || w.exhausted)
+}
