@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,10 +18,6 @@ import (
 )
 
 const (
-	maxInFlight = 64
-	// maxAbandoned limits the abandoned-cart events in flight, so that a slow receiver's backlog of them cannot block
-	// checkout events.
-	maxAbandoned  = 48
 	pollEvery     = 500 * time.Millisecond
 	outboxTimeout = 2 * time.Second
 	// lease is long enough for one attempt and for recording its outcome.
@@ -91,7 +86,7 @@ func (s *Sender) Run(ctx context.Context) {
 	defer s.client.CloseIdleConnections()
 	poll := time.NewTicker(s.pollEvery)
 	defer poll.Stop()
-	w := window{Sender: s, abandoned: make(map[string]bool), ended: make(chan sqlledger.Outcome, maxInFlight), backlog: true}
+	w := newWindow(s)
 	for ctx.Err() == nil {
 		err := w.settle(ctx)
 		if err == nil {
@@ -101,68 +96,15 @@ func (s *Sender) Run(ctx context.Context) {
 			s.logOutbox.Do(func() { s.opts.Logger.Warn("webhook delivery paused: cannot use the ledger; retrying", "error", err) })
 		}
 		select {
-		case outcome := <-w.ended:
-			w.unsettled = append(w.unsettled, outcome)
+		case result := <-w.ended:
+			w.receive(result)
 		case <-poll.C:
-			w.backlog = true
+			w.poll()
 		case <-ctx.Done():
 		}
 	}
 	w.attempts.Wait()
 	_ = w.settle(context.WithoutCancel(ctx)) // on failure, the leases simply expire
-}
-
-// window tracks the events that a sender has leased.
-type window struct {
-	*Sender
-	leased    int
-	abandoned map[string]bool // ids of the leased abandoned-cart events
-	attempts  sync.WaitGroup
-	ended     chan sqlledger.Outcome
-	unsettled []sqlledger.Outcome
-	backlog   bool // more events may be due
-}
-
-// fill leases due events up to the in-flight limit and starts sending them.
-func (w *window) fill(ctx context.Context) error {
-	free := maxInFlight - w.leased
-	if free == 0 || !w.backlog {
-		return nil
-	}
-	leaseCtx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
-	defer cancel()
-	now := time.Now()
-	events, err := w.opts.Outbox.LeaseLimited(leaseCtx, now, now.Add(lease), free, maxAbandoned-len(w.abandoned))
-	w.leased += len(events)
-	for _, e := range events {
-		if e.Type == sqlledger.Abandoned {
-			w.abandoned[e.ID] = true
-		}
-		w.attempts.Go(func() { w.ended <- w.attempt(ctx, e) })
-	}
-	w.backlog = err == nil && (len(events) == free || len(w.abandoned) == maxAbandoned)
-	return err
-}
-
-// settle records the outcomes of all finished attempts in the outbox. After an error it keeps them for the next call.
-func (w *window) settle(ctx context.Context) error {
-	for range len(w.ended) {
-		w.unsettled = append(w.unsettled, <-w.ended)
-	}
-	if len(w.unsettled) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
-	defer cancel()
-	if err := w.opts.Outbox.Settle(ctx, w.unsettled); err != nil {
-		return err
-	}
-	w.leased -= len(w.unsettled)
-	for _, o := range w.unsettled {
-		delete(w.abandoned, o.ID)
-	}
-	w.unsettled = nil
-	return nil
 }
 
 func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {

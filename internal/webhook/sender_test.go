@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -257,5 +258,33 @@ func TestOutcomesWaitForTheLedger(t *testing.T) {
 		w.ledgerDown.Store(false)
 		w.Equal("afterwards", len(w.after(pollEvery)), 0)
 		w.Equal("counts", s.Stats(), Stats{Delivered: 1})
+	})
+}
+
+func TestBacklogLeavesRoomForTheShop(t *testing.T) {
+	const workers, cost, backlog = 4, 200 * time.Millisecond, 400
+	var busy chan struct{}
+	inWorld(t, func(http.ResponseWriter, *http.Request, int) {
+		busy <- struct{}{}
+		time.Sleep(cost)
+		<-busy
+	}, func(w *world) {
+		busy = make(chan struct{}, workers)
+		for range backlog {
+			w.Open(ledgertest.Fresh(""))
+		}
+		w.start()
+		var waits []time.Duration // of the shop's pages
+		for began := time.Now(); time.Since(began) < backlog*cost/workers; testutil.Sleep(cost / 2) {
+			asked := time.Now()
+			busy <- struct{}{}
+			<-busy
+			waits = append(waits, time.Since(asked))
+		}
+		slices.Sort(waits)
+		if median, longest := waits[len(waits)/2], slices.Max(waits); median > time.Second || longest > 1500*time.Millisecond {
+			t.Errorf("pages waited %v, and up to %v", median, longest)
+		}
+		w.Equal("undelivered once the receiver could have finished", len(w.after(time.Second)), 0)
 	})
 }
