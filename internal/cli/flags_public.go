@@ -43,7 +43,7 @@ type publicConfig struct {
 }
 
 // The range of --max-queue-delay. Below it, garbage collection would count as overload. Above it, requests time out.
-const minQueueDelay, maxQueueDelay = 10 * time.Millisecond, time.Second
+const minQueueDelay, maxQueueDelay = 10 * time.Millisecond, 5 * time.Second
 
 const (
 	tlsCertFlag   = status.CertificateFile

@@ -31,6 +31,7 @@ func (n *Node) overloadStatus(doc *status.Document) *status.Overload {
 		MaxQueueDelay: s.Target.Seconds(), QueueDelay: s.Delay.Seconds(), Overloaded: s.Overloaded,
 		LastRefusal: adjustToClock(doc, s.LastRefusal), Refused: make(map[string]int64), Shares: make(map[string]float64),
 	}
+	report.QueuingSince = adjustToClock(doc, s.QueuingSince)
 	if s.Overloaded {
 		report.Since = adjustToClock(doc, s.Since)
 	}

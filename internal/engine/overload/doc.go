@@ -9,14 +9,13 @@
 //
 // # The response
 //
-// The replies of peers and of the ledger wait in the same queue, so it must stay short even during a burst. While it is too long,
-// reads and writes are first deferred: they wait in a queue of this package, and are released as fast as the processors allow
-// (waiting.go). Bursts and pauses end there, without a refusal.
+// Purchases and the replies of peers and of the ledger wait in the same queue, so it must stay short. While it is too long, reads
+// and writes wait in a queue of this package instead, and are released as fast as the processors allow (queue.go). Bursts and
+// pauses end there, without a refusal. So does a crowd of browsers, which slows down as it waits, and would only repeat a refused
+// request.
 //
-// If the backlog outlasts a grace period and is not draining, the server is overloaded. It refuses the deferred requests, and a
-// proportional-integral controller then keeps the delay near its target, as PIE does for packets (controller.go). [RFC 8033] Its
-// output is one level, from which each [Priority] derives the share that is refused.
+// If the backlog outlasts a grace period and is not draining, it is sustained (backlog.go). Requests that have waited for the
+// maximum delay are then refused.
 //
-// CoDel and concurrency limits do not fit. The former needs each request's own waiting time, which is unknown here. The latter
-// count requests in handlers, whose number depends on disks and not on processors.
+// A concurrency limit does not fit. It counts requests in handlers, whose number depends on disks and not on processors.
 package overload

@@ -7,6 +7,14 @@ import (
 	"time"
 )
 
+// sample is the result of one probe.
+type sample struct {
+	at    time.Time     // when the probe arrived
+	delay time.Duration // how long it waited
+	ahead int64         // requests that reached a handler meanwhile
+	late  time.Duration // how much later than planned it was sent
+}
+
 // probe measures the queue of connections that wait for a processor.
 type probe struct {
 	reader, writer *os.File

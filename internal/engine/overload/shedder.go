@@ -4,37 +4,28 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// summaryInterval separates the log lines about refusals.
-const summaryInterval = 10 * time.Second
-
-// Shedder decides which requests a process refuses. All of its servers must share one. It is safe for concurrent use.
+// Shedder decides which requests a process delays or refuses. All of its servers must share one. It is safe for concurrent use.
 type Shedder struct {
-	log   *slog.Logger
 	probe *probe
-	room  waitingRoom
 
-	requests atomic.Int64
-	level    atomic.Uint64 // the bits of a float64
-	refused  [Essential]atomic.Int64
+	busy              atomic.Bool // there is a backlog; without one, requests take no lock
+	requests          atomic.Int64
+	admitted, refused [Essential]atomic.Int64
 
-	mu          sync.Mutex
-	controller  controller
-	lastRefusal time.Time
-	since       time.Time // see Stats
-	summarized  Stats     // as of the latest summary
-	summaryAt   time.Time
+	mu     sync.Mutex
+	queue  queue
+	report report
 }
 
-// New returns a Shedder that keeps the queue delay near target. The caller must call [Shedder.Run].
-func New(target time.Duration, log *slog.Logger) (_ *Shedder, err error) {
-	s := &Shedder{log: log, controller: controller{target: target}}
+// New returns a Shedder under which reads and writes wait at most maxDelay during sustained overload. The caller must call
+// [Shedder.Run].
+func New(maxDelay time.Duration, log *slog.Logger) (_ *Shedder, err error) {
+	s := &Shedder{queue: queue{maxDelay: maxDelay}, report: report{log: log}}
 	s.probe, err = newProbe(&s.requests)
 	if err != nil {
 		return nil, fmt.Errorf("cannot measure the queue delay: %w", err)
@@ -43,24 +34,35 @@ func New(target time.Duration, log *slog.Logger) (_ *Shedder, err error) {
 }
 
 // Admit reports whether a request may proceed. Call it once for every request, as early as possible. If mayWait is true, it blocks
-// while the request is deferred.
+// while the request is queued.
 func (s *Shedder) Admit(p Priority, mayWait bool) bool {
 	s.requests.Add(1)
-	level := math.Float64frombits(s.level.Load())
-	admitted := level == 0 || rand.Float64() >= p.share(level)
-	if mayWait && p < Opening {
-		admitted = s.room.wait() && admitted
+	if p == Essential {
+		return true
 	}
-	if !admitted {
+	if s.busy.Load() && !s.admitDuringBacklog(p, mayWait) {
 		s.refused[p].Add(1)
+		return false
 	}
-	return admitted
+	s.admitted[p].Add(1)
+	return true
+}
+
+func (s *Shedder) admitDuringBacklog(p Priority, mayWait bool) bool {
+	s.mu.Lock()
+	if p == Opening || !mayWait {
+		defer s.mu.Unlock()
+		return s.queue.bypass(p)
+	}
+	decision := make(chan bool, 1)
+	s.queue.add(waiter{priority: p, since: time.Now(), decide: func(admitted bool) { decision <- admitted }})
+	s.mu.Unlock()
+	return <-decision
 }
 
 // Run measures the queue until ctx is done. Afterward, all requests are admitted.
 func (s *Shedder) Run(ctx context.Context) {
-	defer s.level.Store(0)
-	defer func() { s.room.close(true, time.Now()) }()
+	defer s.stop()
 	context.AfterFunc(ctx, func() { _ = s.probe.close() }) // a pipe has no data to lose
 	for interval := calmInterval; ; {
 		next, err := s.probe.measure(interval)
@@ -71,79 +73,46 @@ func (s *Shedder) Run(ctx context.Context) {
 	}
 }
 
+func (s *Shedder) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue.backlog = backlog{}
+	s.queue.admitAll()
+}
+
 // observe applies a sample, and returns the time until the next probe.
 func (s *Shedder) observe(next sample) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &s.controller
-	next.deferred = s.room.len()
-	c.observe(next)
-	s.level.Store(math.Float64bits(c.level))
-	s.reportLocked(next.at)
-	admitted := c.level < writesLevel // below that, Admit has already refused the right share
-	if c.defers() {
-		s.room.release(int(c.batch), admitted, next.at)
-	} else {
-		s.room.close(admitted, next.at)
-	}
-	return c.interval()
+	s.report.observe(s.count(next.at))
+	s.queue.observe(next)
+	s.busy.Store(s.queue.backlog.present)
+	return s.queue.interval()
 }
 
-// reportLocked logs the start of an overload, its refusals at intervals, and its end. An overload that resumes within an interval
-// counts as the same one.
-func (s *Shedder) reportLocked(now time.Time) {
-	if s.controller.level > 0 {
-		s.lastRefusal = now
+func (s *Shedder) count(now time.Time) counts {
+	c := counts{at: now, requests: s.requests.Load()}
+	for _, p := range Refusable {
+		c.admitted[p] = s.admitted[p].Load()
+		c.refused[p] = s.refused[p].Load()
 	}
-	if s.since.IsZero() {
-		if s.controller.state == overloaded {
-			s.since, s.summaryAt, s.summarized = now, now, s.statsLocked()
-			s.log.Warn("overloaded; refusing a share of requests, reads first; add nodes or cores if this lasts")
-		}
-		return
-	}
-	if now.Sub(s.summaryAt) < summaryInterval {
-		return
-	}
-	if !s.lastRefusal.After(s.summaryAt) {
-		s.log.Info("no longer overloaded", "lasted", s.lastRefusal.Sub(s.since).Round(time.Second).String())
-		s.since = time.Time{}
-		return
-	}
-	stats := s.statsLocked()
-	refused := func(p Priority) int64 { return stats.Refused[p] - s.summarized.Refused[p] }
-	s.log.Warn("refused requests because of overload", "period", now.Sub(s.summaryAt).Round(time.Second).String(),
-		"requests", stats.Requests-s.summarized.Requests, "reads", refused(Read), "writes", refused(Write), "openings", refused(Opening))
-	s.summaryAt, s.summarized = now, stats
-}
-
-// Stats describes a [Shedder].
-type Stats struct {
-	Target, Delay time.Duration // Delay is that of the latest probe
-	Overloaded    bool
-	Since         time.Time // when the overload began, if Overloaded
-	LastRefusal   time.Time // zero if the process has never been overloaded
-
-	Requests int64              // since startup, including the refused ones
-	Refused  [Essential]int64   // since startup, by priority
-	Shares   [Essential]float64 // that are being refused, by priority
+	return c
 }
 
 // Stats returns the current statistics.
 func (s *Shedder) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.statsLocked()
-}
-
-func (s *Shedder) statsLocked() Stats {
-	c := &s.controller
-	stats := Stats{
-		Target: c.target, Delay: c.previous.delay, Overloaded: c.state == overloaded, Since: s.since, LastRefusal: s.lastRefusal,
-		Requests: s.requests.Load(),
+	c := s.count(time.Now())
+	return Stats{
+		Target:       s.queue.maxDelay,
+		Delay:        s.queue.waited + s.queue.probeDelay,
+		QueuingSince: s.queue.backlog.since,
+		Overloaded:   s.report.overloaded(),
+		Since:        s.report.since,
+		LastRefusal:  s.report.lastRefusal,
+		Requests:     c.requests,
+		Refused:      c.refused,
+		Shares:       s.report.shares,
 	}
-	for _, p := range Refusable {
-		stats.Refused[p], stats.Shares[p] = s.refused[p].Load(), p.share(c.level)
-	}
-	return stats
 }

@@ -27,7 +27,7 @@ type crowd struct {
 
 func newCrowd() *crowd {
 	c := new(crowd)
-	c.Shedder = &Shedder{log: slog.New(slog.NewTextHandler(&c.logs, nil)), controller: controller{target: target}}
+	c.Shedder = &Shedder{report: report{log: slog.New(slog.NewTextHandler(&c.logs, nil))}, queue: queue{maxDelay: target}}
 	return c
 }
 
@@ -65,7 +65,7 @@ func TestBurstIsDeferred(t *testing.T) {
 			t.Error("a request that may not wait was refused")
 		}
 		c.sample(target, 0)
-		if got := c.admitted.Load(); got == 0 || got > firstBatch {
+		if got := c.admitted.Load(); got == 0 || got > minQueue {
 			t.Errorf("the first batch has %d requests", got)
 		}
 		for range 10 {
@@ -83,7 +83,7 @@ func TestOverloadIsSummarized(t *testing.T) {
 		const sent = 20
 		rounds := 0
 		for began := time.Now(); time.Since(began) < 25*time.Second; rounds++ {
-			c.congest()
+			c.sample(2*target, 2*minQueue)
 			c.send(sent, Read)
 			if !c.Admit(Essential, true) {
 				t.Fatal("an essential request was refused")
@@ -115,11 +115,10 @@ func TestWaitingIsBounded(t *testing.T) {
 		if got := c.refused.Load(); got != 1 {
 			t.Errorf("%d requests were refused at once, want 1", got)
 		}
-		testutil.Sleep(maxWait)
-		c.room.release(0, true, time.Now())
-		synctest.Wait()
+		testutil.Sleep(MaxDelay)
+		c.congest()
 		if got := c.refused.Load(); got != maxWaiting+1 {
-			t.Errorf("%d requests were refused after %v, want all", got, maxWait)
+			t.Errorf("%d requests were refused after %v, want all", got, MaxDelay)
 		}
 	})
 }
@@ -147,7 +146,7 @@ func TestStopAdmitsWaitingRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.room.release(0, true, time.Now())
+	s.observe(sample{at: time.Now(), delay: 2 * target, ahead: 2 * minQueue})
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {

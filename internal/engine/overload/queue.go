@@ -1,0 +1,143 @@
+package overload
+
+import "time"
+
+// Limits on waiting requests that apply even during a burst. A request must have time left to send its body.
+const (
+	maxWaiting = 20_000
+	// MaxDelay is the longest wait in any case.
+	MaxDelay = 5 * time.Second
+)
+
+const (
+	// maxTarget is the delay of a probe that the size of a batch aims for. Purchases wait that long for each of their steps.
+	maxTarget = 50 * time.Millisecond
+	minBatch  = 8
+	// refusalsPerRelease paces the refusals. Clients that retry at once could otherwise use up all of the processors' time.
+	refusalsPerRelease = 8
+	// saturatedDelay is the delay of a probe from which openings may be refused.
+	saturatedDelay = 250 * time.Millisecond
+)
+
+// The time between two probes. A node without a backlog needs few.
+const calmInterval, busyInterval = 100 * time.Millisecond, 10 * time.Millisecond
+
+// queue holds reads and writes while there is a backlog, and releases a batch of them after each probe. It is deterministic, and not
+// safe for concurrent use.
+type queue struct {
+	maxDelay time.Duration
+	backlog  backlog
+	waiters  []waiter // oldest first
+	batch    float64
+
+	// These describe the time since the latest probe.
+	probeDelay time.Duration
+	waited     time.Duration // by the last request that was released
+	refusing   bool          // a request had waited too long
+	bypassed   int           // reads and writes that were admitted without waiting
+}
+
+type waiter struct {
+	priority Priority
+	since    time.Time
+	decide   func(admitted bool)
+}
+
+func (q *queue) target() time.Duration { return min(q.maxDelay, maxTarget) }
+
+// interval returns the time until the next probe.
+func (q *queue) interval() time.Duration {
+	if q.backlog.present || q.backlog.sustained() {
+		return busyInterval
+	}
+	return calmInterval
+}
+
+// add queues a read or a write, or decides on it at once.
+func (q *queue) add(w waiter) {
+	switch {
+	case !q.backlog.present:
+		w.decide(true)
+	case len(q.waiters) >= maxWaiting:
+		w.decide(false)
+	default:
+		q.waiters = append(q.waiters, w)
+	}
+}
+
+// bypass reports whether a request that does not wait is admitted. Reads and writes get as many places as the queue does, and
+// further ones unless requests have waited too long. Openings are refused only if the smallest batch brings no relief.
+func (q *queue) bypass(p Priority) bool {
+	if p == Essential || !q.backlog.sustained() {
+		return true
+	}
+	saturated := q.probeDelay > saturatedDelay
+	if p == Opening {
+		return !saturated || q.batch > minBatch
+	}
+	q.bypassed++
+	tooSlow := q.refusing || q.probeDelay > min(q.maxDelay, saturatedDelay/2)
+	return !tooSlow || q.bypassed <= int(q.batch)
+}
+
+// observe applies a probe's sample, and releases the next batch.
+func (q *queue) observe(s sample) {
+	if q.backlog.present {
+		growth := clamp(float64(q.target())/float64(s.delay+1), 0.5, 1.5)
+		q.batch = clamp(q.batch*growth, minBatch, maxWaiting)
+	} else {
+		q.batch = minQueue
+	}
+	q.backlog.observe(s, len(q.waiters), q.target())
+	q.probeDelay = s.delay
+	q.waited = 0
+	q.refusing = false
+	q.bypassed = 0
+	if q.backlog.present {
+		q.release(int(q.batch), s.at)
+	} else {
+		q.admitAll()
+	}
+}
+
+// release admits the n oldest requests that are not overdue, and refuses those before them.
+func (q *queue) release(n int, now time.Time) {
+	refusals := refusalsPerRelease * n
+	// Some reads give way early, so that writes are refused less often. Refusing all reads before any write would keep every
+	// shopper from seeing a cart, and serve fewer requests, because reads are cheap.
+	earlyReads := n/10 + 1
+	var postponed []waiter
+	next := 0
+	for ; n > 0 && next < len(q.waiters); next++ {
+		w := q.waiters[next]
+		waited := now.Sub(w.since)
+		hasSuccessors := len(q.waiters)-next > max(n, minQueue)
+		overdue := q.backlog.sustained() && hasSuccessors && waited > q.maxDelay
+		switch {
+		case waited >= MaxDelay, overdue && refusals > 0:
+			refusals--
+			q.refusing = true
+			w.decide(false)
+		case overdue:
+			postponed = append(postponed, w)
+		case q.refusing && w.priority == Read && earlyReads > 0:
+			earlyReads--
+			w.decide(false)
+		default:
+			n--
+			q.waited = waited
+			w.decide(true)
+		}
+	}
+	q.waiters = q.waiters[next-len(postponed):]
+	copy(q.waiters, postponed)
+}
+
+func (q *queue) admitAll() {
+	for _, w := range q.waiters {
+		w.decide(true)
+	}
+	q.waiters = nil
+}
+
+func clamp(value, low, high float64) float64 { return min(max(value, low), high) }
