@@ -10,6 +10,8 @@ from django.urls import path
 from django.views.decorators.csrf import csrf_exempt
 
 SECRET = os.environ["STRIPE_WEBHOOK_SECRET"]
+# In seconds. cartd needs another worker for the payment endpoint, so webhooks that wait long can block the whole shop.
+SETTLE_TIMEOUT = 1
 
 
 @csrf_exempt
@@ -23,7 +25,10 @@ def webhook(request: HttpRequest) -> HttpResponse:
     if event["type"].startswith("checkout.session."):
         metadata = event["data"]["object"]["metadata"] or {}
         if "cartd_checkout" in metadata:  # The account may have other uses.
-            settle(metadata["cartd_checkout"])
+            try:
+                settle(metadata["cartd_checkout"])
+            except TimeoutError:  # cartd continues, but its check may still fail, so Stripe must repeat the event.
+                return HttpResponse(status=503)
     return HttpResponse()
 
 
@@ -32,7 +37,7 @@ def settle(checkout_id: str) -> None:
     url = f"{os.environ['CARTD_URL']}/v1/checkouts/{checkout_id}/settle"
     headers = {"Authorization": f"Bearer {os.environ['CARTD_API_KEY']}"}
     try:
-        urlopen(Request(url, headers=headers, method="POST"), timeout=30).close()
+        urlopen(Request(url, headers=headers, method="POST"), timeout=SETTLE_TIMEOUT).close()
     except HTTPError as error:
         if error.code != 404:  # The checkout was erased, or is another shop's.
             raise

@@ -162,6 +162,13 @@ func createRefund(_ *http.Request, _ string, s *session) (int, object) {
 	return http.StatusOK, object{"object": "refund", "id": "re_1", "amount": created.Amount, "status": created.Status}
 }
 
+// whileStalled delays all responses until run returns.
+func (f *fakeStripe) whileStalled(run func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	run()
+}
+
 // get returns a copy of the session with the given ID or URL.
 func (f *fakeStripe) get(id string) session {
 	f.mu.Lock()

@@ -17,7 +17,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-const stripeWebhookSecret = "whsec_fake"
+const (
+	stripeWebhookSecret = "whsec_fake"
+	completed           = "checkout.session.completed"
+)
 
 var paid = session{status: "complete", intent: "succeeded"}
 
@@ -41,12 +44,13 @@ func TestStripe(t *testing.T) {
 	s.start()
 	s.wantAllFollowed()
 	s.wantOrderFromWebhook()
+	s.wantWorkerReleased()
 	s.wantRefund()
 	s.wantAmounts()
 	s.wantStates()
 	s.wantFreeOrder()
-	if orders := s.orders(); len(orders) != 2 {
-		t.Errorf("got the orders %+v, want 2", orders)
+	if orders := s.orders(); len(orders) != 3 {
+		t.Errorf("got the orders %+v, want 3", orders)
 	}
 	s.run("(set -a; . cartd-setup/etc/cartd.env; cartd check)")
 }
@@ -83,7 +87,6 @@ func (s stripeShop) wantOrderFromWebhook() {
 	guest := s.guest()
 	page := guest.pay()
 	metadata := fmt.Sprintf(`{"cartd_checkout":%q}`, s.stripe.get(page).form.Get("metadata[cartd_checkout]"))
-	const completed = "checkout.session.completed"
 
 	s.stripe.set(page, session{down: true})
 	s.wantEvent(http.StatusInternalServerError, stripeWebhookSecret, completed, metadata)
@@ -101,17 +104,47 @@ func (s stripeShop) wantOrderFromWebhook() {
 	s.awaitOrder(guest.checkout)
 }
 
-// wantEvent sends a webhook as Stripe would, and requires a status.
+// wantWorkerReleased sends an event while the payment endpoint cannot respond, as when webhooks occupy all workers.
+func (s stripeShop) wantWorkerReleased() {
+	guest := s.guest()
+	s.stripe.set(guest.pay(), paid)
+	metadata := fmt.Sprintf(`{"cartd_checkout":%q}`, guest.checkout)
+
+	s.stripe.whileStalled(func() {
+		// A webhook that waits until the node gives up returns 500.
+		if got := s.sendEvent(stripeWebhookSecret, completed, metadata); got != http.StatusServiceUnavailable {
+			s.t.Errorf("while the payment endpoint is stalled: got %d, want 503", got)
+		}
+	})
+	s.awaitOrder(guest.checkout)
+	s.wantEvent(http.StatusOK, stripeWebhookSecret, completed, metadata)
+}
+
+// wantEvent requires a status for an event. Like Stripe, it repeats the event after a 503, which a slow machine can cause.
 func (s stripeShop) wantEvent(want int, secret, kind, metadata string) {
 	s.t.Helper()
+	const maxDeliveries = 5
+	var got int
+	for range maxDeliveries {
+		got = s.sendEvent(secret, kind, metadata)
+		if got != http.StatusServiceUnavailable {
+			break
+		}
+	}
+	if got != want {
+		s.t.Errorf("%s with %s: got %d, want %d", kind, metadata, got, want)
+	}
+}
+
+// sendEvent sends a webhook as Stripe would, and returns the status.
+func (s stripeShop) sendEvent(secret, kind, metadata string) int {
 	body := fmt.Sprintf(`{"object":"event","type":%q,"data":{"object":{"metadata":%s}}}`, kind, metadata)
 	now := time.Now().Unix()
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write(fmt.Appendf(nil, "%d.%s", now, body))
 	header := http.Header{"Stripe-Signature": {fmt.Sprintf("t=%d,v1=%x", now, mac.Sum(nil))}}
-	if got, _ := s.send("/stripe/webhook", body, header); got != want {
-		s.t.Errorf("%s: got %d, want %d", body, got, want)
-	}
+	status, _ := s.send("/stripe/webhook", body, header)
+	return status
 }
 
 // wantRefund has a payment succeed after staff have canceled its checkout.

@@ -14,12 +14,18 @@ URL = os.environ["CARTD_URL"]
 API_KEY = os.environ["CARTD_API_KEY"]
 SECRET = base64.b64decode(os.environ["CARTD_WEBHOOK_SECRET"].removeprefix("whsec_"))
 SIGNATURE_LIFETIME = 300  # seconds
+SETTLE_TIMEOUT = 1  # seconds
 
 
 def settle(checkout_id: str) -> None:
-    """Asks cartd to check a checkout's payments now, instead of at its next scheduled check."""
+    """Asks cartd to check a checkout's payments now, instead of at its next scheduled check.
+
+    cartd needs another worker for the payment endpoint, so a long wait here can block the whole shop. After a
+    TimeoutError, cartd continues. A webhook must then return 503, so that the provider repeats its event.
+    """
+    url = f"{URL}/v1/checkouts/{checkout_id}/settle"
     headers = {"Authorization": f"Bearer {API_KEY}"}
-    urlopen(Request(f"{URL}/v1/checkouts/{checkout_id}/settle", headers=headers, method="POST"), timeout=30).close()
+    urlopen(Request(url, headers=headers, method="POST"), timeout=SETTLE_TIMEOUT).close()
 
 
 def verify(headers: dict[str, str], body: bytes) -> Json:

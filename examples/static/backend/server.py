@@ -5,6 +5,7 @@ import json
 import logging
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -88,7 +89,9 @@ class Handler(SimpleHTTPRequestHandler):
     def bank_form(self) -> None:
         provider.finish(self.payment_id(), "paid" if "pay" in self.form() else "declined")
         checkout_id = provider.retrieve(self.payment_id()).checkout_id
-        cartd.settle(checkout_id)  # With a real provider, do this in its webhook.
+        # With a real provider, do this in its webhook, and return 503 after a timeout. Here the cart page asks again.
+        with suppress(TimeoutError):
+            cartd.settle(checkout_id)
         self.redirect(f"/cart.html?cartd_checkout={checkout_id}")
 
     def route(self, routes: dict[str, Callable[[], None]], fallback: Callable[[], None]) -> None:

@@ -3,15 +3,18 @@
 import json
 import os
 import secrets
+import socket
+import time
 import unittest
 from tempfile import TemporaryDirectory
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import database
 import orders
 import payments
 import pricing
 import provider
+import server
 from cartd import Json
 from database import query
 
@@ -53,6 +56,17 @@ class Payments(unittest.TestCase):
 
     def test_unknown_action_does_nothing(self) -> None:
         self.assertEqual(payments.handle({"action": "check"}), {})
+
+    def test_bank_does_not_wait_for_a_stalled_settle(self) -> None:
+        reference = self.create()["reference"]
+        request = Mock(payment_id=lambda: reference, form=lambda: {"pay": "yes"})
+        with socket.create_server(("127.0.0.1", 0)) as silent_node:
+            url = f"http://127.0.0.1:{silent_node.getsockname()[1]}"
+            start = time.monotonic()
+            with patch("cartd.URL", url):
+                server.Handler.bank_form(request)
+        self.assertLess(time.monotonic() - start, 10, "cartd's own call to the shop times out after 10 s")
+        request.redirect.assert_called_once_with(f"/cart.html?cartd_checkout={self.call['checkout_id']}")
 
 
 class Upgrade(unittest.TestCase):
