@@ -21,12 +21,27 @@ export interface Quoting {
   stop(): void;
 }
 
+export interface PacedQuoting extends Quoting {
+  /** Schedules the retry of a `pricing_unavailable` quote anew, because its delay has changed. */
+  reschedule(): void;
+}
+
+type QuotedClient = CartClient & { selectedLines?(): CurrentLine[] };
+
+/** Reports whether the shop's back end failed to price a quote, or was too busy to be asked. */
+export const lacksPricing = (quote?: Quote): boolean => !!quote?.messages.some(({ code }) => code === 'pricing_unavailable');
+
 /**
  * Requests a quote whenever the contents of the cart have changed and are saved. It never does so in response to a
  * change of prices alone: two regions with different prices would otherwise reprice the cart back and forth.
  * @param onStatus called when a request starts or ends. The client's `change` event covers other changes of `status`.
  */
-export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[] }, onStatus?: () => void): Quoting {
+export function keepQuoted(client: QuotedClient, onStatus?: () => void): Quoting {
+  return keepQuotedAtPace(client, onStatus);
+}
+
+/** Is like `keepQuoted`. After a `pricing_unavailable` quote, it waits for `pricingDelay` ms instead of the usual backoff. */
+export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, pricingDelay?: () => number): PacedQuoting {
   const stopping = new AbortController();
   const { signal } = stopping;
   /** The contents of the cart at the last request or current quote. */
@@ -35,6 +50,7 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
   let loading = false;
   let failed = false;
   let failures = 0;
+  let lastError: Failure | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   const lines = () => client.selectedLines?.() ?? client.current.line_items;
@@ -49,7 +65,7 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
 
   const quotable = () => !signal.aborted && status() !== 'empty' && !client.pending.length && !globalThis.document?.hidden;
 
-  const shopIsDown = () => client.currentQuote?.messages.some(({ code }) => code === 'pricing_unavailable');
+  const shopIsDown = () => lacksPricing(client.currentQuote);
 
   /** Requests a quote unless the last one is both current and complete. */
   const retry = () => {
@@ -61,8 +77,12 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
     (retryAfter && isOverload(problem) ? withJitter(retryAfter) : retryAfter + backoff(3 + failures++, 60_000));
 
   const scheduleRetry = (error?: Failure) => {
-    if (!signal.aborted && (failed || shopIsDown())) timer = setTimeout(retry, delayAfter(error));
-    else failures = 0;
+    clearTimeout(timer);
+    lastError = error;
+    const needsRetry = !signal.aborted && (failed || shopIsDown());
+    if (!needsRetry) failures = 0;
+    else if (pricingDelay && !error) timer = setTimeout(retry, pricingDelay());
+    else timer = setTimeout(retry, delayAfter(error));
   };
 
   const request = async () => {
@@ -102,6 +122,10 @@ export function keepQuoted(client: CartClient & { selectedLines?(): CurrentLine[
       return status();
     },
     request,
+    reschedule() {
+      // A failed request keeps its delay, which may be a `Retry-After`.
+      if (!loading && !lastError) scheduleRetry();
+    },
     stop: () => stopping.abort(),
   };
 }

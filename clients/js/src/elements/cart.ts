@@ -23,6 +23,8 @@ export class CartElement extends CartdElement {
   #opened = false;
   /** Whether the shopper has asked for the drawer's form. */
   #expanded = false;
+  /** Whether the shopper has focused or submitted the form. Some forms are shown without being asked for. */
+  #usedForm = false;
   /** The code that the last press of the main button has applied, or ''. */
   #appliedCode = '';
   #polling?: ReturnType<typeof setInterval>;
@@ -43,6 +45,7 @@ export class CartElement extends CartdElement {
     this.model.catchUp();
     this.model.awaitsTranslation = false;
     this.#expanded = false;
+    this.#usedForm = false;
     await this.update();
     this.root.querySelector('dialog')?.showModal();
     this.#find('h2')?.focus();
@@ -66,6 +69,7 @@ export class CartElement extends CartdElement {
     super.disconnectedCallback();
     this.close();
     this.model.views.delete(this);
+    this.model.orderingViews.delete(this);
     clearInterval(this.#polling);
     this.model.removeEventListener('change', this.#afterChange);
     this.model.notify();
@@ -111,6 +115,20 @@ export class CartElement extends CartdElement {
 
   get #showsOutcome(): boolean {
     return !!this.model.payment.step && this.model.payingView === this;
+  }
+
+  #reportOrdering(): void {
+    const { cart, lines } = this.model;
+    const showsLines = this.isConnected && !!this.#find('.inline, dialog[open]') && lines.length > 0;
+    // The details may be from before a reload, or from a form of the page's own.
+    const resumesForm = this.inline && !!(cart.email || cart.shipping_address);
+    const inForm = this.#expanded || this.#usedForm || resumesForm;
+    this.model.setOrdering(this, showsLines && inForm);
+  }
+
+  #useForm(): void {
+    this.#usedForm = true;
+    this.#reportOrdering();
   }
 
   #readURL(): void {
@@ -165,8 +183,8 @@ export class CartElement extends CartdElement {
 
   #formView(details: Details): TemplateResult {
     return html`
-      <form id="order" ?novalidate=${details.auto} @submit=${this.#pay}>${details.view()}</form>
-      <slot name="fields" @input=${this.update}></slot>
+      <form id="order" ?novalidate=${details.auto} @focusin=${this.#useForm} @submit=${this.#pay}>${details.view()}</form>
+      <slot name="fields" @focusin=${this.#useForm} @input=${this.update}></slot>
       ${details.shopErrorsView()}`;
   }
 
@@ -186,6 +204,7 @@ export class CartElement extends CartdElement {
   async #expand(): Promise<void> {
     this.#expanded = true;
     this.model.addedLine = undefined;
+    this.#reportOrdering();
     const appliedCode = this.#applyTypedCode();
     await this.update();
     // An error above the form must stay in view.
@@ -196,6 +215,7 @@ export class CartElement extends CartdElement {
 
   async #pay(event: SubmitEvent): Promise<void> {
     event.preventDefault();
+    this.#useForm();
     const appliedCode = this.#applyTypedCode();
     const control = this.#details?.auto ? this.#details.check(event.target as HTMLFormElement) : undefined;
     // The shopper must see what the code has done before paying.
@@ -232,6 +252,8 @@ export class CartElement extends CartdElement {
   }
 
   #showProblem(): void {
+    // The center is clear of the pinned button.
+    if (this.model.missingTotal.pressedEarly) this.#find('.notices')?.scrollIntoView({ block: 'center' });
     this.#find('[role=alert] p')?.scrollIntoView({ block: 'nearest' });
   }
 
@@ -257,12 +279,14 @@ export class CartElement extends CartdElement {
   #onClose(): void {
     const { payment } = this.model;
     this.model.clearNotices();
+    this.#reportOrdering();
     if (this.#showsOutcome && payment.step !== 'payment_waiting') payment.dismiss();
   }
 
   #afterChange = async (): Promise<void> => {
     const focused = this.root.activeElement;
     await this.update();
+    this.#reportOrdering();
     this.#showAddedLine();
     // The focus moves to the heading if its control disappears, as with a removed line.
     if (focused && !focused.isConnected && !this.root.activeElement) this.#find('h2')?.focus({ preventScroll: true });

@@ -38,6 +38,13 @@ function problemText({ cart, language }: Model, problem: PaymentProblem): string
   return problem.label ? language.label(problem.label) : describeProblem(problem, { ...language, lines: cart.line_items });
 }
 
+function noticeText({ language, missingTotal: { label } }: Model, message: QuoteMessage): string {
+  if (message.code !== pricingUnavailable.code || !label) return describeMessage(message, language);
+  // A page with its own translation may have a text only for the message.
+  const ownText = language.texts[`label.${label}`] ?? language.texts.pricing_unavailable;
+  return ownText ?? language.label(label);
+}
+
 /**
  * Shows the last problem, the state of the connection, and the messages about the whole order.
  * @param hideErrors hides the errors that ask for a field, as long as the form is not open
@@ -54,7 +61,9 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
   const isShown = (message: QuoteMessage) => (isObstacle(message) ? !hideObstacles : !hideErrors || message.severity !== 'error');
   const notices = messages
     .filter((message) => isAboutOrder(message) && isShown(message))
-    .map((message): [string, Severity] => [describeMessage(message, language), isObstacle(message) ? 'error' : 'info']);
+    .map((message): [string, Severity] => [noticeText(model, message), isObstacle(message) ? 'error' : 'info']);
+  const canOrder = model.quote?.total && !messages.some(({ severity }) => severity === 'error');
+  if (canOrder && model.missingTotal.pressedEarly) notices.push([language.label('total_ready'), 'info']);
   // A read that an overloaded node refuses does not keep the shopper from buying.
   const onlyReadRefused = model.overloaded && !client?.pending.length;
   if (client?.unreachableUntil) notices.push([language.label('cart_unreachable'), 'info']);

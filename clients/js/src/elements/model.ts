@@ -4,9 +4,10 @@ import { peek } from '../identity.js';
 import { findLine, notSavedForLater, savedForLater, type LineFilter } from '../lines.js';
 import { lineKey, overlay } from '../overlay.js';
 import { contentsOf } from '../quote.js';
+import { keepQuotedAtPace, lacksPricing, type PacedQuoting } from '../quoting.js';
 import { errorOf, isOverload, noResponse } from '../request.js';
 import { lineMovedBack } from '../saved.js';
-import { keepQuoted, openCart, type Quoting, type ShopClient } from '../shop.js';
+import { openCart, type Quoting, type ShopClient } from '../shop.js';
 import { defaultName, defaultStore, serialized } from '../store.js';
 import type { Texts } from '../texts.js';
 import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage } from '../types.js';
@@ -19,6 +20,7 @@ import type { AddressFormats } from './fields.js';
 import { readHandoff } from './handoff.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
+import { MissingTotal } from './missing-total.js';
 import { Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
 import type { PostalPatterns } from './validation.js';
@@ -45,16 +47,19 @@ export class Model extends EventTarget {
   readonly language: Language;
   readonly availability: Availability;
   readonly payment = new Payment(this);
+  readonly missingTotal = new MissingTotal();
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
+  /** The cart elements in whose form the shopper is. */
+  readonly orderingViews = new Set<Element>();
   /** The names of the products whose changes were rejected. Subclasses of the elements may read it. */
   readonly refusedProducts = new WeakMap<Problem, string>();
   /** Why changes to products were rejected, by line key. */
   readonly refusals = new Map<string, { name: string; problem: Problem }>();
   login?: BrowserLogin;
   client?: ShopClient;
-  quoting?: Quoting;
+  quoting?: Quoting & Partial<PacedQuoting>;
   /** The quote to show. The previous one stays while the next one loads, so that controls keep their place and focus. */
   quote?: Quote;
   /** The rules from the last quote, which also apply while there is none. */
@@ -143,6 +148,8 @@ export class Model extends EventTarget {
     this.#cartId = cart.id;
     if (!keepsQuote) this.quote = cart.id ? this.client?.currentQuote : undefined;
     if (this.quote) this.quantityRules = this.quote.quantity_rules;
+    const waitBegan = this.missingTotal.update(this.quote, { ordering: this.orderingViews.size > 0, cartChanged: keepsQuote });
+    if (waitBegan) this.quoting?.reschedule?.();
     // The reason for a rejected checkout concerns the cart as it was then.
     if (problem?.cart && contentsOf(problem.cart) !== contentsOf(cart)) this.problem = undefined;
     this.dispatchEvent(new Event('change'));
@@ -200,7 +207,15 @@ export class Model extends EventTarget {
    * up the message that a price has changed.
    */
   startQuoting(): void {
-    if (this.client) this.quoting ??= keepQuoted(this.client, this.notify);
+    if (this.client) this.quoting ??= keepQuotedAtPace(this.client, this.notify, this.missingTotal.retryDelay);
+  }
+
+  /** Records whether the shopper is in the form of `view`, and so needs the total soon. */
+  setOrdering(view: Element, ordering: boolean): void {
+    if (ordering === this.orderingViews.has(view)) return;
+    if (ordering) this.orderingViews.add(view);
+    else this.orderingViews.delete(view);
+    this.notify();
   }
 
   loadAddressFormats(): void {
@@ -218,13 +233,23 @@ export class Model extends EventTarget {
     if (this.paying) return;
     this.paying = true;
     const shown = this.quote;
+    const { unseen } = this.missingTotal;
+    this.missingTotal.pressedEarly = false;
     let leaves = true;
     const problem = await this.run((client) => despiteOverload(async () => {
       // The click often also saves the last field, which outdates the quote.
       if (!client.currentQuote?.total) await client.quote();
       if (this.problem) throw errorOf(this.problem);
       const quote = client.currentQuote;
-      if (!total || !sameCodeAmounts(shown, quote)) throw errorOf({ ...notAsShown, quote });
+      const asShown = total && sameCodeAmounts(shown, quote);
+      // A total that the shopper has seen needs no display quote, because the checkout takes its own.
+      const mustWait = unseen || (!asShown && lacksPricing(quote));
+      if (mustWait) {
+        this.missingTotal.pressedEarly = true;
+        leaves = false;
+        return;
+      }
+      if (!asShown) throw errorOf({ ...notAsShown, quote });
 
       const { id } = await client.checkout({ expected_total: total });
       if (url === null) {

@@ -1,5 +1,6 @@
 // Renders the discount codes, and the amounts that make up the total.
 import { html, type TemplateResult } from 'lit-html';
+import { lacksPricing } from '../quoting.js';
 import type { Money, Quote } from '../types.js';
 import { icon } from './icons.js';
 import type { Language } from './language.js';
@@ -42,7 +43,7 @@ export function sumsView({ cart, lines, quote, quoting, language }: Model): Temp
   const sum = lines.reduce((sum, line) => sum + (line.subtotal?.amount ?? 0), 0);
   const subtotal = quote?.subtotal ?? (allPriced ? { amount: sum, currency: cart.currency } : undefined);
   // A quote with an error cannot be bought, and often still lacks shipping and tax.
-  const estimated = quote?.messages.some(({ severity }) => severity === 'error');
+  const estimated = !lacksPricing(quote) && quote?.messages.some(({ severity }) => severity === 'error');
   return amountsView(language, { ...quote, subtotal }, { estimated, loading: quoting?.status === 'loading' });
 }
 
