@@ -131,7 +131,8 @@ func (m *machine) systemctl(args ...string) error {
 	case "reload-or-restart caddy":
 		m.startProxy("caddy", "HOME=/var/lib/caddy exec %s run --config /etc/caddy/Caddyfile")
 	case "reload-or-restart nginx":
-		m.startProxy("nginx", "sed -i 's|/run/nginx.pid|/var/nginx.pid|' /etc/nginx/nginx.conf; exec %s -g 'daemon off;'")
+		// Debian's unit keeps systemd's default limit on open files.
+		m.startProxy("nginx", "ulimit -Sn 1024; sed -i 's|/run/nginx.pid|/var/nginx.pid|' /etc/nginx/nginx.conf; exec %s -g 'daemon off;'")
 	case "reload-or-restart haproxy":
 		m.startProxy("haproxy", "exec %s -db -n 1000 -f /etc/haproxy/haproxy.cfg")
 	default:

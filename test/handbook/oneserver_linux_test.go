@@ -37,6 +37,8 @@ func TestHandbookOneServer(t *testing.T) {
 		{Name: "nginx", Sections: append([]string{"With nginx"}, common...), Run: oneServerWith(serveWithNginx)},
 		{Name: "agents-caddy", Run: agentsWith(serveWithCaddy)},
 		{Name: "agents-nginx", Run: agentsWith(serveWithNginx)},
+		{Name: "crowd-caddy", Run: crowdWith(serveWithCaddy)},
+		{Name: "crowd-nginx", Run: crowdWith(serveWithNginx)},
 		{Name: "traffic-limit", Run: limitTotalTraffic},
 	}
 	page := readPage(t, "one-server.md")

@@ -49,6 +49,8 @@ func (s *Shop) caddyConfig() string {
 		transport http {
 			# Close idle connections before the node does.
 			keepalive 60s
+			# Without this, Caddy 2.6 keeps two idle connections, and opens a new one for most requests.
+			keepalive_idle_conns_per_host 256
 		}
 	}
 }
@@ -57,7 +59,8 @@ func (s *Shop) caddyConfig() string {
 
 // nginxConfig returns a file for nginx's conf.d directory.
 func (s *Shop) nginxConfig() string {
-	return fmt.Sprintf(`# cartd. Each open event stream takes two of the worker_connections in /etc/nginx/nginx.conf, so raise those for a busy shop.
+	return fmt.Sprintf(`# cartd. Each open event stream takes two of the worker_connections in /etc/nginx/nginx.conf.
+# Raise those and worker_rlimit_nofile, as docs/one-server.md shows.
 upstream cartd {
 	server 127.0.0.1:%[4]s;
 	keepalive 32;
@@ -147,6 +150,8 @@ Point %[1]s at this machine, and serve it with Caddy:
 or with nginx:
   sudo certbot certonly --nginx -d %[1]s --deploy-hook 'systemctl reload nginx'
   sudo install --backup=numbered -m 644 %[3]s /etc/nginx/conf.d/cartd.conf
+  sudo sed -i -E 's/worker_connections +(512|768|1024);/worker_connections 8192;/' /etc/nginx/nginx.conf
+  sudo grep -q '^ *worker_rlimit_nofile' /etc/nginx/nginx.conf || sudo sed -i '1i worker_rlimit_nofile 16384;' /etc/nginx/nginx.conf
   sudo systemctl reload-or-restart nginx
 `, host, written(caddyFile), written(nginxFile))
 }
