@@ -23,8 +23,7 @@ type launchFlags struct {
 	confirmed bool
 }
 
-const defaultDetails = `{"email":"cartload@example.com",` +
-	`"shipping_address":{"name":"Rehearsal","line1":"Do not ship 1","postal_code":"10115","city":"Berlin","country":"DE"}}`
+const maxLaunchClients = 10_000
 
 func launchCommand() *cobra.Command {
 	var f launchFlags
@@ -34,6 +33,9 @@ func launchCommand() *cobra.Command {
 		Long: `Sends a crowd of guests after a product that has a sales limit. Each wants one unit, and goes through cart, quote, address,
 opening, payment attempt and completion. A shopper leaves when told that it is sold out, and waits if others are paying for the
 last units. Some payments are declined or abandoned.
+
+With --elements, each shopper sends what cartd's elements send in a browser, which shows whether the shop's quote endpoint and
+proxy keep up. An Origin in --header adds the browser's preflights.
 
 No money moves, but the sales are real: they count toward the limit for good, and the shop gets their webhooks. Their order ids
 begin with cartload-. Use a product that exists only for the rehearsal. The command needs a storefront key in --header. It
@@ -58,6 +60,9 @@ func (f *launchFlags) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&f.Shoppers, "shoppers", 500, "number of shoppers, 1 to 1m")
 	flags.DurationVarP(&f.Duration, "duration", "d", 20*time.Second, "period over which the shoppers arrive")
 	flags.IntVar(&f.Clients, "clients", 64, "most shoppers on their way to a payment at once, 1 to 10000; further arrivals wait")
+	flags.BoolVar(&f.Elements, "elements", false, "send the elements' visits, with event streams and a quote for each field; --clients then defaults to 10000")
+	flags.Float64Var(&f.Buyers, "buyers", 0.25, "with --elements, `share` of the shoppers who go on from the cart to the form")
+	flags.DurationVar(&f.ThinkTime, "think-time", 1500*time.Millisecond, "with --elements, a shopper's pause after an add or a field")
 	flags.Float64Var(&f.Decline, "decline", 0.1, "`share` of the payments that are declined")
 	flags.Float64Var(&f.Abandon, "abandon", 0.05, "`share` of the payments that are abandoned")
 	flags.DurationVar(&f.PayTime, "pay-time", time.Second, "how long a payment takes")
@@ -69,7 +74,9 @@ func (f *launchFlags) flags(flags *pflag.FlagSet) {
 	f.out.flags(flags)
 }
 
-func (f *launchFlags) check() error {
+func (f *launchFlags) check(flags *pflag.FlagSet) error {
+	shapesVisits := flags.Changed("buyers") || flags.Changed("think-time")
+	buyersFit := f.Buyers > 0 && f.Buyers <= 1
 	sharesFit := f.Decline >= 0 && f.Abandon >= 0 && f.Decline+f.Abandon <= 1
 	switch {
 	case f.SKU == "":
@@ -78,8 +85,14 @@ func (f *launchFlags) check() error {
 		return fmt.Errorf("--currency %q must be a code such as EUR", f.Currency)
 	case f.Shoppers < 1 || f.Shoppers > 1_000_000:
 		return fmt.Errorf("--shoppers %d must be between 1 and 1m", f.Shoppers)
-	case f.Clients < 1 || f.Clients > 10_000:
+	case f.Clients < 1 || f.Clients > maxLaunchClients:
 		return fmt.Errorf("--clients %d must be between 1 and 10000", f.Clients)
+	case shapesVisits && !f.Elements:
+		return errors.New("--buyers and --think-time need --elements")
+	case !buyersFit:
+		return fmt.Errorf("--buyers %v must be a share above 0 and at most 1", f.Buyers)
+	case f.ThinkTime < 0:
+		return fmt.Errorf("--think-time %s must not be negative", f.ThinkTime)
 	case !sharesFit:
 		return errors.New("--decline and --abandon must be shares such as 0.1, and at most 1 together")
 	case min(f.Duration, f.PayTime, f.AbandonAfter, f.RetryFor) < 0:
@@ -95,9 +108,12 @@ func (f *launchFlags) check() error {
 }
 
 func (f *launchFlags) run(cmd *cobra.Command) error {
-	f.Details = cmp.Or(f.Details, defaultDetails)
+	f.Details = cmp.Or(f.Details, launch.DefaultDetails)
 	f.Seed = cmp.Or(f.Seed, uint64(rand.Uint32())+1)
-	if err := f.check(); err != nil {
+	if f.Elements && !cmd.Flags().Changed("clients") {
+		f.Clients = maxLaunchClients // a visit takes seconds, so the usual default would delay the arrivals
+	}
+	if err := f.check(cmd.Flags()); err != nil {
 		return err
 	}
 	engine, err := f.server.engine(cmd.ErrOrStderr())

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/url"
 	"sync"
@@ -18,6 +19,10 @@ import (
 	"cartd/internal/cartload/result"
 )
 
+// DefaultDetails is a value for [Options.Details], with an email and an address in Germany.
+const DefaultDetails = `{"email":"cartload@example.com",` +
+	`"shipping_address":{"name":"Rehearsal","line1":"Do not ship 1","postal_code":"10115","city":"Berlin","country":"DE"}}`
+
 // Options describe a launch. Each shopper wants one unit.
 type Options struct {
 	SKU, Currency string
@@ -26,6 +31,11 @@ type Options struct {
 	Shoppers int
 	Duration time.Duration // over which the shoppers arrive evenly
 	Clients  int           // shoppers who can be between their arrival and their payment at once
+
+	// Elements makes each shopper send what the elements send in a browser, instead of the fewest requests that buy.
+	Elements  bool
+	Buyers    float64       // with Elements, the share of the shoppers who go on to the form
+	ThinkTime time.Duration // with Elements, the pause after an add or a field
 
 	Decline, Abandon float64       // shares of the payments
 	PayTime          time.Duration // until a payment succeeds or is declined
@@ -45,15 +55,19 @@ type crowd struct {
 	tally   *tally
 }
 
-// Run runs a launch. If ctx ends, it still ends the payments that it has started. The result is nil if the launch could not
-// begin.
-func Run(ctx context.Context, servers endpoint.Servers, o Options) (*result.Launch, error) {
+func newCrowd(servers endpoint.Servers, o Options) *crowd {
 	transport := servers.Transport(o.Clients)
-	defer transport.CloseIdleConnections()
-	c := &crowd{
+	return &crowd{
 		Options: o, servers: servers, clients: make(chan struct{}, o.Clients), tally: newTally(),
 		client: cartclient.Client{HTTP: cartclient.NoRedirects(transport), Header: servers.Header(), Timeout: o.Timeout, MaxBody: 4 << 20},
 	}
+}
+
+// Run runs a launch. If ctx ends, it still ends the payments that it has started. The result is nil if the launch could not
+// begin.
+func Run(ctx context.Context, servers endpoint.Servers, o Options) (*result.Launch, error) {
+	c := newCrowd(servers, o)
+	defer c.client.HTTP.CloseIdleConnections()
 	before, err := c.readLimit(ctx)
 	if err != nil {
 		return nil, err
@@ -61,8 +75,10 @@ func Run(ctx context.Context, servers endpoint.Servers, o Options) (*result.Laun
 	if before.Sold >= *before.Limit {
 		return nil, fmt.Errorf("%s is already sold out; raise its sales_limit above %d", o.SKU, before.Sold)
 	}
-	c.tally.start(&o, servers.Targets(), before)
-	c.arrive(ctx)
+	c.tally.result.Limit = *before.Limit
+	c.tally.result.SoldBefore = before.Sold
+	c.tally.start(&o, servers.Targets())
+	c.arrive(ctx, func(s *shopper) { s.shop(ctx) })
 	r := c.tally.finish()
 
 	after, err := c.readLimit(context.WithoutCancel(ctx))
@@ -87,7 +103,7 @@ func (c *crowd) readLimit(ctx context.Context) (lowest api.SalesLimit, _ error) 
 	targets := c.servers.Targets()
 	for i := range targets {
 		var list api.SalesLimitList
-		if _, refused := c.send(ctx, &route{targets, i}, request, &list); refused != nil {
+		if _, refused := c.send(ctx, &route{&c.client, targets, i}, request, &list); refused != nil {
 			return lowest, fmt.Errorf("cannot read the sales limit, which needs cartd 0.5.0 and a storefront key in --header: %w", refused)
 		}
 		for _, item := range list.Items {
@@ -104,7 +120,7 @@ func (c *crowd) readLimit(ctx context.Context) (lowest api.SalesLimit, _ error) 
 }
 
 // arrive starts each shopper when due, spread over the regions, and waits for all of them.
-func (c *crowd) arrive(ctx context.Context) {
+func (c *crowd) arrive(ctx context.Context, shop func(*shopper)) {
 	var shoppers sync.WaitGroup
 	defer shoppers.Wait()
 	began, regions := time.Now(), c.servers.Regions
@@ -116,8 +132,18 @@ func (c *crowd) arrive(ctx context.Context) {
 			return
 		}
 		c.clients <- struct{}{}
-		s := &shopper{crowd: c, route: route{regions[i%len(regions)].Targets, i / len(regions)}, luck: random.Float64()}
+		s := &shopper{crowd: c, route: route{&c.client, regions[i%len(regions)].Targets, i / len(regions)}, luck: random.Float64()}
 		s.late = c.tally.arrived(time.Since(due))
-		shoppers.Go(func() { s.shop(ctx) })
+		s.buys = !c.Elements || c.buyersAmong(i+1) > c.buyersAmong(i)
+		shoppers.Go(func() {
+			if c.Elements {
+				s.openBrowser()
+				defer s.closeBrowser()
+			}
+			shop(s)
+		})
 	}
 }
+
+// buyersAmong returns how many of the first n shoppers buy. It rounds up, so that even the smallest crowd has a buyer.
+func (c *crowd) buyersAmong(n int) int { return int(math.Ceil(float64(n) * c.Buyers)) }

@@ -14,9 +14,12 @@ import (
 
 // route is the targets that one caller uses. It moves to the next after a failure.
 type route struct {
+	client  *cartclient.Client
 	targets []string
 	current int
 }
+
+func (r *route) target() string { return r.targets[r.current%len(r.targets)] }
 
 // refusal is the reason why a request or a shopper got no further.
 type refusal struct {
@@ -33,7 +36,7 @@ func (c *crowd) send(ctx context.Context, to *route, request cartclient.Request,
 	var response cartclient.Response
 	policy := cartclient.Policy{For: c.RetryFor, Delay: func() time.Duration { return cartclient.Jitter(500 * time.Millisecond) }}
 	_ = policy.Do(ctx, func(time.Duration) cartclient.Decision { // the last response describes a failure
-		response = c.client.Send(ctx, to.targets[to.current%len(to.targets)], request)
+		response = to.client.Send(ctx, to.target(), request)
 		temporary := response.Err != nil || response.Status >= 500 || response.Status == http.StatusTooManyRequests
 		if !temporary || ctx.Err() != nil {
 			return cartclient.Decision{}

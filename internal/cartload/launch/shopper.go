@@ -14,7 +14,7 @@ import (
 	"cartd/internal/cartload/cartclient"
 )
 
-// tryAgainAfter is the longest pause of a shopper who was told that others are paying for the last units.
+// tryAgainAfter is the longest pause of a shopper who waits for other payments, or for a total.
 const tryAgainAfter = 2 * time.Second
 
 type object = map[string]any
@@ -24,6 +24,11 @@ type shopper struct {
 	route route
 	luck  float64 // from 0 to 1; decides how the payment ends
 	late  bool
+	buys  bool
+
+	// Only with Options.Elements.
+	browser *browser
+	token   string
 
 	step        step // the latest
 	cart        string
@@ -42,18 +47,18 @@ type quotedCart struct {
 // while waiting or paying, so that a payment never queues behind the crowd.
 func (s *shopper) shop(ctx context.Context) {
 	refused := s.fillCart(ctx)
-	if refused == nil {
+	if refused == nil && s.buys {
 		refused = s.startPayment(ctx)
 	}
 	<-s.clients
 	giveUp := time.Now().Add(s.RetryFor)
-	for refused != nil && refused.paymentsPending && time.Now().Before(giveUp) {
+	for s.buys && s.triesAgain(refused) && time.Now().Before(giveUp) {
 		retry.Sleep(ctx, cartclient.Jitter(tryAgainAfter))
 		s.clients <- struct{}{}
 		refused = s.startPayment(ctx)
 		<-s.clients
 	}
-	if refused == nil {
+	if refused == nil && s.buys {
 		refused = s.pay(ctx)
 	}
 	if bought := s.cancelCheckouts(context.WithoutCancel(ctx)); bought {
@@ -63,9 +68,18 @@ func (s *shopper) shop(ctx context.Context) {
 	}
 }
 
+// triesAgain reports whether a buyer waits and then tries again. refused may be nil.
+func (s *shopper) triesAgain(refused *refusal) bool {
+	if refused == nil {
+		return false
+	}
+	waitsForTotal := s.Elements && refused.code == "pricing_unavailable"
+	return refused.paymentsPending || waitsForTotal
+}
+
 // do sends and measures the request of a step.
 func (s *shopper) do(ctx context.Context, at step, method, path string, body, response any) *refusal {
-	request := cartclient.Request{Method: method, Path: path, Context: s.cartContext, Key: rand.Text()}
+	request := cartclient.Request{Method: method, Path: path, Token: s.token, Context: s.cartContext, Key: rand.Text()}
 	if body != nil {
 		encoded, _ := json.Marshal(body) // the command has validated the only raw JSON
 		request.Body = string(encoded)
@@ -82,6 +96,9 @@ func (s *shopper) do(ctx context.Context, at step, method, path string, body, re
 
 // fillCart adds the product, looks at the cart, and enters the address.
 func (s *shopper) fillCart(ctx context.Context) *refusal {
+	if s.Elements {
+		return s.visit(ctx, s.SKU)
+	}
 	var created struct{ ID string }
 	body := object{"currency": s.Currency, "line_items": []object{{"sku": s.SKU}}}
 	if refused := s.do(ctx, stepCart, "POST", "/v1/carts", body, &created); refused != nil {
@@ -118,19 +135,29 @@ func (s *shopper) review(ctx context.Context) *refusal {
 	return s.quote(ctx)
 }
 
-func (s *shopper) startPayment(ctx context.Context) *refusal {
+func (s *shopper) openCheckout(ctx context.Context) (id string, _ *refusal) {
 	if refused := cmp.Or(s.review(ctx), firstMessage(&s.quoted.Quote, isError)); refused != nil {
-		return refused
+		return "", refused
+	}
+	confirmed := object{"quote_id": s.quoted.Quote.ID}
+	if s.Elements {
+		confirmed["expected_total"] = s.quoted.Quote.Total
 	}
 	var opened struct{ ID string }
-	if refused := s.do(ctx, stepOpening, "POST", s.cart+"/checkout", object{"quote_id": s.quoted.Quote.ID}, &opened); refused != nil {
+	refused := s.do(ctx, stepOpening, "POST", s.cart+"/checkout", confirmed, &opened)
+	return opened.ID, refused
+}
+
+func (s *shopper) startPayment(ctx context.Context) *refusal {
+	opened, refused := s.openCheckout(ctx)
+	if refused != nil {
 		return refused
 	}
-	s.checkouts = slices.DeleteFunc(s.checkouts, func(id string) bool { return id == opened.ID })
-	s.checkouts = append(s.checkouts, opened.ID)
+	s.checkouts = slices.DeleteFunc(s.checkouts, func(id string) bool { return id == opened })
+	s.checkouts = append(s.checkouts, opened)
 
 	var payment struct{ Attempt int }
-	refused := s.do(ctx, stepAttempt, "POST", checkoutPath(opened.ID)+"/payments", nil, &payment)
+	refused = s.do(ctx, stepAttempt, "POST", checkoutPath(opened)+"/payments", nil, &payment)
 	s.attempt = payment.Attempt
 	return refused
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"cartd/api"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/result"
 )
@@ -21,10 +20,12 @@ const (
 	stepOpening
 	stepAttempt
 	stepCompletion
+	stepAdd // this and later steps occur only with Options.Elements
+	stepPage
 	steps
 )
 
-var stepNames = [steps]string{"cart", "quote", "address", "opening", "attempt", "completion"}
+var stepNames = [steps]string{"cart", "quote", "address", "opening", "attempt", "completion", "add", "page"}
 
 // lateAfter is the time after a sell-out from which cartd warns every shopper.
 const lateAfter = 3 * time.Second
@@ -47,13 +48,16 @@ func newTally() *tally {
 	return t
 }
 
-func (t *tally) start(o *Options, targets []string, before api.SalesLimit) {
+func (t *tally) start(o *Options, targets []string) {
 	r := &t.result
 	r.SKU = o.SKU
 	r.Seed = o.Seed
 	r.Targets = targets
-	r.Limit = *before.Limit
-	r.SoldBefore = before.Sold
+	if o.Elements {
+		r.Visits = new(result.Visits)
+	} else {
+		r.Steps = r.Steps[:stepAdd]
+	}
 	r.Started = time.Now()
 }
 
@@ -119,8 +123,8 @@ func (t *tally) finish() *result.Launch {
 	r := &t.result
 	r.Seconds = t.seconds()
 	r.ArrivalDelay = result.Summarize(t.delays)
-	for i, h := range t.latencies {
-		r.Steps[i].Distribution = result.NewDistribution(h)
+	for i := range r.Steps {
+		r.Steps[i].Distribution = result.NewDistribution(t.latencies[i])
 	}
 	return r
 }

@@ -15,9 +15,10 @@ func Launch(l *result.Launch) ([]byte, error) {
 	}
 	colors := []int{blue, green, gray, orange, purple, red}
 	var curves []curve
-	for i, step := range l.Steps {
+	purchaseSteps := l.Steps[:min(len(l.Steps), len(colors))] // the further steps of --elements appear only in the table
+	for i, step := range purchaseSteps {
 		if values := step.Values(); values.TotalCount() > 0 {
-			curves = append(curves, curve{step.Name, colors[i%len(colors)], values})
+			curves = append(curves, curve{step.Name, colors[i], values})
 		}
 	}
 	charts := []chart{unitsSold(l)}

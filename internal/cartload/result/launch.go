@@ -31,10 +31,20 @@ type Launch struct {
 	Late         int64 `json:"late"`          // shoppers who arrived at least 3 s after the sell-out
 	LateUnwarned int64 `json:"late_unwarned"` // those of them who went on to enter an address
 
+	Visits *Visits `json:"visits,omitempty"` // only with --elements
+
 	Steps        []LaunchStep     `json:"steps"`
 	ArrivalDelay Latency          `json:"arrival_delay"`     // spent waiting for one of the generator's clients
 	Retries      map[string]int64 `json:"retries"`           // requests that got no definite response, by problem
 	Unended      []string         `json:"unended,omitempty"` // checkouts that may still have a pending attempt
+}
+
+// Visits counts what shoppers would have seen in the elements.
+type Visits struct {
+	Buyers        int64 `json:"buyers"` // shoppers who came to buy
+	Adds          int64 `json:"adds"`
+	AddsWithTotal int64 `json:"adds_with_total"` // adds whose first quote had a total
+	FailedStreams int64 `json:"failed_streams"`  // event streams that did not open
 }
 
 // LaunchStep holds the latencies of one step of a purchase, including retries, and the shoppers who got no further.
@@ -94,6 +104,11 @@ func (l *Launch) Print(w io.Writer) error {
 	var facts display.Table
 	facts.Add("crowd", fmt.Sprintf("%s, in %.1f s (seed %d)", l.Load(), l.Seconds, l.Seed))
 	facts.Add("payments", fmt.Sprintf("%d completed, %d declined, %d abandoned", len(l.Sales), l.Declined, l.Abandoned))
+	if v := l.Visits; v != nil {
+		facts.Add("orders", fmt.Sprintf("%d for %s", len(l.Sales), counted(v.Buyers, "buyer")))
+		facts.Add("totals", fmt.Sprintf("shown after %s of %s", display.Thousands(v.AddsWithTotal), counted(v.Adds, "add")))
+		facts.Add("failed streams", display.Thousands(v.FailedStreams))
+	}
 	if l.SoldAfter != nil {
 		facts.Add("ledger", fmt.Sprintf("%d of %d sold", *l.SoldAfter, l.Limit))
 	}
