@@ -67,12 +67,9 @@ func startCrowded(b *testing.B, start func(testing.TB, ...string) system, args .
 	pin(b, os.Getpid(), cores[1:])
 	c.unpin = func() { pin(b, os.Getpid(), cores) }
 
-	var lines []string
-	for i := range crowdLines {
-		lines = append(lines, fmt.Sprintf(`{"sku":"SKU-%04d","title":"A title of 24 characters","unit_price":{"amount":1000,"currency":"EUR"}}`, i))
-	}
+	cart := cartWithLines(crowdLines)
 	c.each(16, crowdCarts, func(client *driver.Client, i int) error {
-		a, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[`+strings.Join(lines, ",")+`]}`)
+		a, err := post(client, "/v1/carts", cart)
 		c.carts[i] = cartID(a.Body)
 		return err
 	})
@@ -84,6 +81,15 @@ func startCrowded(b *testing.B, start func(testing.TB, ...string) system, args .
 	c.closed(warmUp)
 	c.recorder.Take()
 	return c
+}
+
+// cartWithLines returns the body of a request that creates a cart.
+func cartWithLines(count int) string {
+	var lines []string
+	for i := range count {
+		lines = append(lines, fmt.Sprintf(`{"sku":"SKU-%04d","title":"A title of 24 characters","unit_price":{"amount":1000,"currency":"EUR"}}`, i))
+	}
+	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
 }
 
 func (c *crowded) worker(client *driver.Client) driver.Worker {
@@ -146,7 +152,6 @@ func (c *crowded) capacity() float64 {
 
 // overloadRun is the result of an overload and the recovery from it.
 type overloadRun struct {
-	b            *testing.B
 	capacity     float64
 	seconds      []*driver.Tally // the requests that ended in each second
 	buyers       *buyers
@@ -175,7 +180,7 @@ func (r *overloadRun) servedPercent() float64 {
 // overload sends 1.5 times the capacity and then half of it, beside buyers and cartload verify. It stops the system afterward.
 func (c *crowded) overload(capacity float64) *overloadRun {
 	defer c.stop()
-	r := &overloadRun{b: c.b, capacity: capacity, buyers: newBuyers(c.b, c.nodes)}
+	r := &overloadRun{capacity: capacity, buyers: newBuyers(c.b, c.nodes)}
 	awaitSaved(c.nodes)
 	c.connect()
 	r.logLines = -c.logLines()

@@ -3,8 +3,6 @@
 package bench
 
 import (
-	"flag"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -15,54 +13,20 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var benchPicture = flag.String("bench.picture", "", "SVG file to which BenchmarkOverload draws its last round on one node")
-
 var shedding = []string{"--max-queue-delay", "50ms"}
 
 // The phases of an overload, in seconds. The first seconds, in which a node treats it as a burst, count only for payments.
 const onsetSeconds, overloadSeconds, recoverySeconds = 2, 12, 6
 
-// BenchmarkOverload measures nodes with --max-queue-delay. Run it with make bench-overload.
-func BenchmarkOverload(b *testing.B) {
-	if *benchRounds == 0 {
-		b.Skip("takes minutes; use make bench-overload")
-	}
-	harness.Build(b)
-	reduceGC()
-	var res results
-	defer res.print()
-	rounds := func(name string, round func(*testing.B)) {
-		b.Run(name, func(b *testing.B) {
-			for range *benchRounds {
-				round(b)
-			}
-		})
-	}
-	rounds("cartload", res.measureWithCartload)
-	rounds("one", func(b *testing.B) {
-		capacity := startCrowded(b, startOnSQLite).capacity()
-		without := startCrowded(b, startOnSQLite).overload(capacity)
-		res.record(measurement{name: "one node without the flag: p90 of served requests", unit: " ms"}, without.p90())
-		res.record(measurement{name: "one node without the flag: served, against the capacity", unit: "%"}, without.servedPercent())
-		with := startCrowded(b, startOnSQLite, shedding...).overload(capacity)
-		res.recordOverload("one node", with)
-		if *benchPicture != "" {
-			harness.NoError(b, os.WriteFile(*benchPicture, drawOverload(without, with), 0o644))
-		}
-	})
-	rounds("three", func(b *testing.B) {
-		capacity := startCrowded(b, startThreeNodesWith).capacity()
-		res.recordOverload("three nodes", startCrowded(b, startThreeNodesWith, shedding...).overload(capacity))
-	})
-	rounds("calm", res.measureFalseAlarms)
-	rounds("cost", res.measureSheddingCost)
-}
-
 func startOnSQLite(tb testing.TB, args ...string) system {
 	return serving(harness.Start(tb, tb.TempDir(), args...))
 }
 
-func (res *results) recordOverload(setup string, r *overloadRun) {
+// measureRegionOverload overloads three nodes, beside buyers and cartload verify.
+func (res *results) measureRegionOverload(b *testing.B) {
+	const setup = "open loop, three nodes"
+	capacity := startCrowded(b, startThreeNodesWith).capacity()
+	r := startCrowded(b, startThreeNodesWith, shedding...).overload(capacity)
 	add := func(m measurement, value float64) {
 		m.name = setup + ": " + m.name
 		res.record(m, value)
@@ -80,7 +44,6 @@ func (res *results) recordOverload(setup string, r *overloadRun) {
 	add(measurement{name: "until refusals stop", unit: " s", limit: 3}, r.refusedAfter.Seconds())
 	add(measurement{name: "lines logged"}, float64(r.logLines))
 
-	b := r.b
 	if r.verifyErr != nil {
 		b.Errorf("%s: cartload verify: %v", setup, r.verifyErr)
 	}

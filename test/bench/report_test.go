@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"slices"
@@ -16,6 +17,7 @@ import (
 type results struct {
 	measurements []measurement
 	details      []harness.Grid
+	baselineName string // the heading of the last column, if that is a release
 }
 
 // measurement is one row of the report: the measured values and their target.
@@ -25,10 +27,14 @@ type measurement struct {
 	floor      float64   // lower bound; 0 means no target
 	values     []float64 // one per round; empty if nothing could be measured
 	baseline   string    // the same figure on this machine without cartd
+	ofRelease  []float64 // the latest release's values, which replace baseline
 	noisy      bool      // the baseline alone exceeds the limit
 }
 
 func (a measurement) cells() []string {
+	if len(a.ofRelease) > 0 {
+		a.baseline = harness.SpreadOf(a.ofRelease).Text(a.unit)
+	}
 	target := ""
 	if a.limit != 0 {
 		target = fmt.Sprintf("≤ %v%s", a.limit, a.unit)
@@ -56,18 +62,30 @@ func (a measurement) cells() []string {
 	return []string{a.name, target, s.Text(a.unit), verdict, a.baseline}
 }
 
-// record adds a value to the row with the name of m, and creates that row first if necessary.
-func (res *results) record(m measurement, value float64) {
+// row returns the row with the name of m, and creates it first if necessary.
+func (res *results) row(m measurement) *measurement {
 	i := slices.IndexFunc(res.measurements, func(row measurement) bool { return row.name == m.name })
 	if i < 0 {
 		i = len(res.measurements)
 		res.measurements = append(res.measurements, m)
 	}
-	res.measurements[i].values = append(res.measurements[i].values, value)
+	return &res.measurements[i]
+}
+
+func (res *results) record(m measurement, value float64) { res.recordFor(build{}, m, value) }
+
+// recordFor adds a value to the column of a build.
+func (res *results) recordFor(of build, m measurement, value float64) {
+	row := res.row(m)
+	if of.isBaseline {
+		row.ofRelease = append(row.ofRelease, value)
+	} else {
+		row.values = append(row.values, value)
+	}
 }
 
 func (res *results) print() {
-	measurements := harness.Grid{{"measurement", "target", "result", "met", "without cartd"}}
+	measurements := harness.Grid{{"measurement", "target", "result", "met", cmp.Or(res.baselineName, "without cartd")}}
 	for _, a := range res.measurements {
 		measurements = append(measurements, a.cells())
 	}

@@ -1,0 +1,151 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// The addresses that cartd init gets. A site replaces them with loopback addresses, except as an origin.
+const shopOrigin, cartsOrigin = "https://shop.example", "https://carts.shop.example"
+
+// shopSKUs are the shop's products.
+var shopSKUs = func() (skus []string) {
+	for i := range 100 {
+		skus = append(skus, fmt.Sprintf("SKU-%04d", i))
+	}
+	return skus
+}()
+
+// shopSetup is what cartd init --shop writes.
+type shopSetup struct {
+	settings, secrets map[string]string // the variables of the node, and of the back end
+	caddyfile         string
+}
+
+func initShop(tb testing.TB, program string) shopSetup {
+	dir := filepath.Join(tb.TempDir(), "setup")
+	if out, err := exec.Command(program, "init", dir, "--in-place", "--shop", shopOrigin, "--url", cartsOrigin).CombinedOutput(); err != nil {
+		tb.Fatalf("cartd init: %v\n%s", err, out)
+	}
+	read := func(name string) string { return filetest.Content(tb, filepath.Join(dir, name)) }
+	return shopSetup{parseVariables(read("etc/cartd.env")), parseVariables(read("backend.env")), read("Caddyfile")}
+}
+
+func parseVariables(text string) map[string]string {
+	variables := make(map[string]string)
+	for line := range strings.Lines(text) {
+		if name, value, _ := strings.Cut(strings.TrimSpace(line), "="); strings.HasPrefix(name, "CARTD_") {
+			variables[name] = strings.Trim(value, "'")
+		}
+	}
+	return variables
+}
+
+// flags returns the settings as arguments that follow [harness.ServeArgs].
+func (s shopSetup) flags() []string {
+	flags := []string{"--dev=false"}
+	for variable, value := range s.settings {
+		name := strings.ReplaceAll(strings.TrimPrefix(variable, "CARTD_"), "_", "-")
+		flags = append(flags, "--"+strings.ToLower(name)+"="+value)
+	}
+	return flags
+}
+
+func (s shopSetup) bearer() string { return "Bearer " + s.secrets["CARTD_API_KEY"] }
+
+// shopSite is a shop with its own nodes, proxy and back end.
+type shopSite struct {
+	shopSetup
+	tb      testing.TB
+	build   build
+	backEnd *backEnd
+	nodes   []*harness.Process
+
+	url, certificate string // of the proxy
+}
+
+// newShopSite starts only the back end.
+func newShopSite(tb testing.TB, of build, pool workerPool) *shopSite {
+	s := &shopSite{shopSetup: initShop(tb, of.program), tb: tb, build: of}
+	s.backEnd = startBackEnd(tb, pool, s.secrets["CARTD_WEBHOOK_SECRET"])
+	for name, value := range s.settings {
+		s.settings[name] = strings.Replace(value, shopOrigin+"/cartd", s.backEnd.url, 1)
+	}
+	var products strings.Builder
+	products.WriteString("sku,title,price,currency\n")
+	for _, sku := range shopSKUs {
+		products.WriteString(sku + ",Enamel mug,14.00,EUR\n")
+	}
+	s.settings["CARTD_PRODUCTS"] = filetest.New(tb, products.String())
+	return s
+}
+
+func (s *shopSite) startNode() {
+	node := harness.LaunchCommand(s.tb, exec.Command(s.build.program, append(harness.ServeArgs(), s.flags()...)...))
+	if node.API == "" {
+		s.tb.Fatalf("cartd did not start:\n%s", node.Output())
+	}
+	s.nodes = []*harness.Process{node}
+}
+
+func (s *shopSite) startNodeWithCatalog() {
+	delete(s.settings, "CARTD_PRODUCTS")
+	delete(s.settings, "CARTD_PRODUCTS_STOCK")
+	s.settings["CARTD_CATALOG_URL"] = s.backEnd.url + "/catalog"
+	s.startNode()
+}
+
+func (s *shopSite) startThreeNodes() {
+	delete(s.settings, "CARTD_DATA_DIR")
+	c := harness.NewCluster(s.tb, 0, pgtest.Start(s.tb).URL, s.flags()...)
+	for range 3 {
+		n := c.LaunchProgram(s.build.program, "127.0.0.1:0")
+		c.Nodes = append(c.Nodes, n)
+		s.nodes = append(s.nodes, n.Process)
+	}
+	c.AwaitLinked()
+	c.Placed()
+}
+
+// startCaddy runs the setup's Caddyfile in front of the nodes, with a self-signed certificate.
+func (s *shopSite) startCaddy() {
+	dir := s.tb.TempDir()
+	certificate, key := filetest.WriteCertificate(s.tb, dir, "localhost")
+	s.certificate = certificate
+	s.url = "https://" + harness.FreeAddress(s.tb)
+	site := strings.NewReplacer(
+		cartsOrigin+" {", fmt.Sprintf("%s {\nbind 127.0.0.1\ntls %q %q", s.url, certificate, key),
+		"127.0.0.1:8080", strings.Join(targetsOf(s.nodes...), " "),
+	).Replace(s.caddyfile)
+	config := filetest.New(s.tb, "{\nadmin off\nauto_https off\n}\n"+site)
+
+	caddy := exec.CommandContext(s.tb.Context(), testutil.Tool(s.tb, "caddy"), "run", "--adapter", "caddyfile", "--config", config)
+	caddy.Env = []string{"HOME=" + dir}
+	var output harness.LogBuffer
+	caddy.Stderr = &output
+	harness.NoError(s.tb, caddy.Start())
+	s.tb.Cleanup(func() { _ = caddy.Wait() }) // it was killed
+
+	proxy := harness.Process{API: s.url}
+	harness.Eventually(s.tb, func() error {
+		ready, err := proxy.Call("GET", "/readyz", "")
+		if err != nil {
+			return fmt.Errorf("%w; Caddy's log:\n%s", err, &output)
+		}
+		if ready.Status != http.StatusOK {
+			return fmt.Errorf("/readyz has status %d", ready.Status)
+		}
+		return nil
+	})
+}
