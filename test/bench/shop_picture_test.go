@@ -48,8 +48,8 @@ func (res *results) drawOrders() []byte {
 	everyBuyer := ordersPoint{maxShoppers, maxShoppers * buyerShare}
 	fmt.Fprintf(&b, `<path d="M0 %dL%.0f %.0f" stroke="#6b7280" stroke-dasharray="5 4"/><text x="%.0[2]f" y="%.0f" dx="8">All buyers</text>`+"\n",
 		chartHeight, everyBuyer.x(), everyBuyer.y())
-	drawCurve(&b, "cartd "+res.baselineName, "#c2410c", baseline)
-	drawCurve(&b, "This release", "#1d4ed8", current)
+	drawCurve(&b, "cartd "+res.baselineName, "#c2410c", 50, baseline)
+	drawCurve(&b, "This release", "#1d4ed8", 25, current)
 	b.WriteString("</g>\n</svg>\n")
 	return []byte(b.String())
 }
@@ -66,13 +66,12 @@ func drawAxes(b *strings.Builder) {
 		chartWidth/2, chartHeight+42, 100*buyerShare)
 }
 
-func drawCurve(b *strings.Builder, label, color string, points []ordersPoint) {
+func drawCurve(b *strings.Builder, label, color string, labelY int, points []ordersPoint) {
 	var line []string
 	for _, p := range points {
 		line = append(line, fmt.Sprintf("%.0f,%.0f", p.x(), p.y()))
 		fmt.Fprintf(b, `<circle cx="%.0f" cy="%.0f" r="4" fill=%q/>`+"\n", p.x(), p.y(), color)
 	}
 	fmt.Fprintf(b, `<polyline points=%q fill="none" stroke=%q stroke-width="2.5"/>`+"\n", strings.Join(line, " "), color)
-	last := points[len(points)-1]
-	fmt.Fprintf(b, `<text x="%d" y="%.0f" font-weight="bold" fill=%q>%s</text>`+"\n", chartWidth+8, last.y()+4, color, label)
+	fmt.Fprintf(b, `<text x="%d" y="%d" font-weight="bold" fill=%q>● %s</text>`+"\n", chartWidth+8, labelY, color, label)
 }
