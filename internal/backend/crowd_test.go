@@ -218,6 +218,45 @@ func TestBackEndWithRoomLosesNoQuote(t *testing.T) {
 	}
 }
 
+func TestNodeStartsWhileTheShopIsBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := crowd{workers: 4, cost: costing(200 * ms), perSecond: 8}.start(t)
+		for range 22 {
+			r.running.Go(func() {
+				for time.Since(r.began) < 3*time.Second {
+					r.work(false)
+				}
+			})
+		}
+		synctest.Wait()
+		r.run(2 * time.Minute)
+		if r.orders.Load() < 228 || r.slowPage() > 1500*ms {
+			t.Error("want 228 orders, and pages within 1.5 s")
+		}
+	})
+}
+
+func TestQuotesReturnSoonAfterAStall(t *testing.T) {
+	for _, cost := range []time.Duration{200 * ms, 1200 * ms} {
+		t.Run(cost.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const begins, ends = 20 * time.Second, 23 * time.Second
+				stalls := func(c call) time.Duration {
+					if c.at > begins && c.at < ends {
+						return ends - c.at + cost
+					}
+					return cost
+				}
+				r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
+				r.run(40 * time.Second)
+				if perSecond := r.quotes.Load() / 40; r.lost.Load() > 6*perSecond {
+					t.Error("want to lose at most the quotes of twice the stall's duration")
+				}
+			})
+		})
+	}
+}
+
 // Each burst ends shortly before its last quote would have timed out in the shop's own queue.
 func TestBurstLosesNoQuote(t *testing.T) {
 	for _, seconds := range []int{0, 1, 2, 4, 8} {

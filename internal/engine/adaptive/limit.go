@@ -33,6 +33,8 @@ const (
 	// maxTolerance is the queue delay that the limit allows. A short queue keeps the server's workers busy.
 	maxTolerance = 400 * time.Millisecond
 
+	// The first responses may have queued already. Halving the limit now and then reveals faster ones.
+	probeEvery   = 6 * time.Second
 	rebaseAfter  = 8 * time.Second  // of a delay above the tolerance
 	releaseAfter = 10 * time.Second // without a call that had to wait
 )
@@ -61,19 +63,22 @@ type Limit struct {
 
 	limit    int // 0 unless it applies
 	neededAt time.Time
+	probedAt time.Time
 	goodAt   time.Time                // when the delay was last tolerable
 	fastest  map[string]time.Duration // since goodAt, by kind
 }
 
 // window sums up consecutive samples.
 type window struct {
-	began     time.Time
-	samples   int
-	timeouts  int
-	inFlight  int
-	took      time.Duration
-	delay     time.Duration // the least
-	exhausted bool          // a call had to wait
+	began       time.Time
+	samples     int
+	timeouts    int
+	inFlight    int
+	took        time.Duration
+	delay       time.Duration // the least
+	latestStart time.Time     // of its calls
+	improved    bool          // a response was much faster than the base
+	exhausted   bool          // a call had to wait
 }
 
 // New returns a limit of o.Max.
@@ -116,22 +121,21 @@ func (l *Limit) tolerance() time.Duration {
 
 // Record adds the sample of a call that has just ended.
 func (l *Limit) Record(now time.Time, s Sample) {
-	timedOut := s.Took >= l.opts.Timeout
-	if !timedOut {
-		l.learn(s)
-	}
 	w := &l.window
 	stale := now.Sub(w.began) > releaseAfter
 	if stale {
 		*w = window{began: now, delay: math.MaxInt64}
 	}
+	if s.Took >= l.opts.Timeout {
+		w.timeouts++
+	} else {
+		l.learn(s)
+	}
 	w.samples++
+	w.latestStart = now.Add(-s.Took)
 	w.inFlight += s.InFlight
 	w.took += s.Took
 	w.delay = min(w.delay, s.Took-l.bases[s.Kind])
-	if timedOut {
-		w.timeouts++
-	}
 
 	age := now.Sub(w.began)
 	complete := age >= minWindow && w.samples >= minSamples
@@ -143,7 +147,10 @@ func (l *Limit) Record(now time.Time, s Sample) {
 
 // learn updates the fastest responses.
 func (l *Limit) learn(s Sample) {
-	_, known := l.bases[s.Kind]
+	base, known := l.bases[s.Kind]
+	if s.Took < base-maxTolerance/4 {
+		l.window.improved = true
+	}
 	lower(l.bases, s.Kind, s.Took)
 	lower(l.fastest, s.Kind, s.Took)
 	if !known && l.delay > l.tolerance()/3 { // the call has probably queued, so another kind is the better guess
@@ -165,7 +172,7 @@ func (l *Limit) conclude(now time.Time) {
 	l.delay = w.delay
 	l.trend.add(now, w, l.tolerance()/3)
 	_, lowered := l.Value(now)
-	tolerable := w.delay <= l.tolerance()
+	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
 	if tolerable || !lowered {
 		l.goodAt = now
 		clear(l.fastest)
@@ -173,10 +180,11 @@ func (l *Limit) conclude(now time.Time) {
 	switch {
 	case !lowered && l.isQueuing():
 		l.neededAt = now
+		l.probedAt = now
 		l.set(w.inFlightFor(l.tolerance()))
 	case !lowered:
 	case tolerable:
-		l.set(max(l.limit, w.inFlightFor(l.tolerance())+1))
+		l.explore(now)
 	case now.Sub(l.goodAt) < rebaseAfter:
 		l.set(min(l.limit, w.inFlightFor(l.tolerance()/2)))
 	default:
@@ -186,12 +194,34 @@ func (l *Limit) conclude(now time.Time) {
 	}
 }
 
+// explore raises the limit after a window with a tolerable delay, unless it is time to look for a lower base.
+func (l *Limit) explore(now time.Time) {
+	w := &l.window
+	noQueue := w.delay <= l.tolerance()/4
+	probeDue := now.Sub(l.probedAt) >= probeEvery && !noQueue
+	switch {
+	case w.improved, probeDue:
+		l.probedAt = now
+		l.set(min(l.limit, int(w.meanInFlight()/2)))
+	case w.latestStart.Before(l.probedAt): // the window does not show the effect yet
+	case noQueue:
+		l.set(max(l.limit, w.inFlightFor(l.tolerance())+1, int(1.5*w.meanInFlight())+1))
+	default:
+		l.set(max(l.limit, w.inFlightFor(l.tolerance())+1))
+	}
+}
+
 func (l *Limit) set(limit int) { l.limit = min(max(limit, l.opts.Min), l.opts.Max) }
+
+func (w *window) allTimedOut() bool { return w.timeouts == w.samples }
 
 func (w *window) meanInFlight() float64 { return float64(w.inFlight) / float64(w.samples) }
 
 // inFlightFor estimates how many calls in flight would have caused the given queue delay.
 func (w *window) inFlightFor(delay time.Duration) int {
+	if w.allTimedOut() { // the real delay is unknown
+		return int(w.meanInFlight() / 2)
+	}
 	took := max(w.took/time.Duration(w.samples), time.Millisecond)
 	wanted := took - w.delay + delay
 	return int(w.meanInFlight() * float64(wanted) / float64(took))
@@ -200,7 +230,9 @@ func (w *window) inFlightFor(delay time.Duration) int {
 // isQueuing reports whether the window shows a queue that needs the limit.
 func (l *Limit) isQueuing() bool {
 	w := &l.window
-	allTimedOut := w.timeouts == w.samples && w.samples >= minSamples
+	if w.allTimedOut() && w.samples >= minSamples {
+		return true
+	}
 	long := w.delay > 2*l.tolerance()
-	return long && (l.trend.growing(w) || allTimedOut || w.exhausted)
+	return long && (l.trend.growing(w) || w.exhausted)
 }
