@@ -19,7 +19,7 @@ x-node: &node
     CARTD_PRODUCTS: ${PRODUCTS:-} # such as /shop/products.csv; needed for prices
     CARTD_DATA_DIR: /data # for changes that are still unsaved when the node stops
     CARTD_MEMORY: 256MiB
-    CARTD_MAX_QUEUE_DELAY: 50ms # under overload, refuse a share of the requests
+    CARTD_MAX_QUEUE_DELAY: 3s # under overload, reads and writes wait this long behind purchases
     CARTD_ADMIN: cartd-1:8081,cartd-2:8081,cartd-3:8081 # the nodes that cartd status queries
   healthcheck:
     test: [CMD, cartd, healthcheck, "--admin=127.0.0.1:8081"]

@@ -426,7 +426,7 @@ groups:
           severity: warning
         annotations:
           summary: "Too many calls on {{ $labels.instance }} are waiting for the shop's {{ $labels.endpoint }} endpoint"
-          description: "Some adds get no price, some quotes no total, or some payments a 503. The endpoint is slow, or a client is sending made-up SKUs."
+          description: "Some adds get no price, some quotes no total, or some payments a 503. The endpoint is slow or has too few workers, or a client is sending made-up SKUs."
           runbook_url: docs/operations.md#the-shops-endpoint-fails
 
       - alert: CartdShopEndpointMissing

@@ -109,7 +109,7 @@ func (m *monitor) shed() error {
 	count, due := m.failureLog[Overload].allow()
 	m.mu.Unlock()
 	if due {
-		m.log.Warn("not asking the shop, because too many calls are waiting for it; it is slow, or shoppers are sending made-up SKUs",
+		m.log.Warn("not asking the shop, because too many calls are waiting for it; it is slow or has too few workers, or shoppers are sending made-up SKUs",
 			"endpoint", m.name, "cause", Overload.String(), "count", count)
 	}
 	return errOverload

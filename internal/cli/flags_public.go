@@ -17,6 +17,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/base/loopback"
+	"cartd/internal/engine/overload"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
@@ -43,7 +44,7 @@ type publicConfig struct {
 }
 
 // The range of --max-queue-delay. Below it, garbage collection would count as overload. Above it, requests time out.
-const minQueueDelay, maxQueueDelay = 10 * time.Millisecond, 5 * time.Second
+const minQueueDelay, maxQueueDelay = 10 * time.Millisecond, overload.MaxDelay
 
 const (
 	tlsCertFlag   = status.CertificateFile
@@ -100,7 +101,7 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight,
 		"maximum concurrent requests; further requests get 503; four times as many may still be uploading")
 	f.DurationVar(&c.maxQueueDelay, "max-queue-delay", 0,
-		"while requests wait longer than this for a processor, refuse a share of them with 503, reads first; 50ms suits most shops; 0 disables")
+		"under overload, let reads and writes wait behind purchases, and refuse them with 503 after this time; 3s suits most shops; 0 disables")
 	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams; further streams get 503")
 	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections,
 		"maximum client connections; at the limit, a new connection replaces an idle one")

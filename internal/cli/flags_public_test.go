@@ -42,7 +42,7 @@ func TestPublicSettings(t *testing.T) {
 		{"--cors-origin https://shop*.example", "--cors-origin"},
 		{"--cors-origin https://*", "--cors-origin"},
 		{"--cors-origin null", "--cors-origin"},
-		{"--max-queue-delay 1ms", "--max-queue-delay is 1ms; it must be 0, or 10ms to 1s"},
+		{"--max-queue-delay 1ms", "--max-queue-delay is 1ms; it must be 0, or 10ms to 5s"},
 		{"--max-queue-delay 50s", "--max-queue-delay is 50s"},
 		{"--max-in-flight 0", "--max-in-flight is 0"},
 		{"--max-streams 0", "--max-streams is 0"},

@@ -131,7 +131,7 @@ type Public struct {
 	Guard          api.Guard
 	Certificate    *reload.Certificate // nil disables TLS
 	MaxConnections int
-	MaxQueueDelay  time.Duration  // requests are refused while they wait longer for a processor; 0 disables
+	MaxQueueDelay  time.Duration  // how long reads and writes may wait under sustained overload; 0 disables
 	DevHosts       loopback.Hosts // host names besides localhost that loopback listeners accept
 	ProxyProtocol  bool           // Guard.Proxies may send a PROXY protocol header
 	IdleTimeout    time.Duration  // how long a client connection stays open between requests

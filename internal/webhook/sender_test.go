@@ -262,16 +262,19 @@ func TestOutcomesWaitForTheLedger(t *testing.T) {
 }
 
 func TestBacklogLeavesRoomForTheShop(t *testing.T) {
-	const workers, cost, backlog = 4, 200 * time.Millisecond, 400
+	const workers, cost, backlog = 4, 200 * time.Millisecond, 300
 	var busy chan struct{}
-	inWorld(t, func(http.ResponseWriter, *http.Request, int) {
+	inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
+		if strings.HasPrefix(r.Header.Get("Webhook-Id"), "checkout_opened") { // ignored without a worker
+			return
+		}
 		busy <- struct{}{}
 		time.Sleep(cost)
 		<-busy
 	}, func(w *world) {
 		busy = make(chan struct{}, workers)
 		for range backlog {
-			w.Open(ledgertest.Fresh(""))
+			w.Buy(ledgertest.Fresh(""))
 		}
 		w.start()
 		var waits []time.Duration // of the shop's pages

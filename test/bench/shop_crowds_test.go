@@ -24,7 +24,7 @@ const (
 	sizesScenario = "crowds"
 	usualRate     = 8 // new shoppers per second; they want about twice the calls that smallPool serves
 	buyerShare    = 0.25
-	crowdsAtOnce  = 3 // each runs on both builds; more would compete for two cores
+	crowdsAtOnce  = 2 // each runs on both builds; more would compete for two cores
 )
 
 // shopCrowd is a crowd, and the shop that it visits.

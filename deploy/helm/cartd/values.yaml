@@ -16,7 +16,7 @@ region: ""
 # Further flags of cartd serve, without the dashes. A list repeats the flag. Secrets do not belong here.
 settings: {}
 #   cors-origin: [https://shop.example]
-#   max-queue-delay: 50ms
+#   max-queue-delay: 3s
 #   jwt-issuer: https://login.shop.example/
 #   payment-url: https://shop.example/cartd/payment # needs shop.webhookSecretFile
 

@@ -1,35 +1,11 @@
-// Package adaptive finds from a server's response times how many calls it can have in flight without a long queue.
-//
-// # The signal
-//
-// A queue delays every call, and an expensive call delays only itself. So the queue delay of a short window is the least by which
-// any of its responses exceeded the base, which is the fastest response to a call of the same kind.
-//
-// # When the limit applies
-//
-// A server that has merely become slower shows a delay too, and holding calls back would not help it. But its delay jumps and
-// stays, whereas a queue keeps growing. The limit therefore applies only after the delay has risen several times in a row, or once
-// calls are lost anyway. It ends when no call has had to wait for a while.
-//
-// Meanwhile, each window scales the calls in flight by the ratio of the wanted response time to the actual one (Little's law).
-// Adding one call after each good window makes several nodes converge on equal shares. A delay that no limit reduces becomes part
-// of the base.
-//
-// Limiters in the style of TCP Vegas move by a few calls for every dozens of responses. For a server with four workers, that
-// takes longer than a launch.
 package adaptive
 
 import (
 	"maps"
-	"math"
 	"time"
 )
 
 const (
-	// A window ends after minWindow if it has minSamples, and otherwise after maxWindow.
-	minWindow, maxWindow = 400 * time.Millisecond, 2 * time.Second
-	minSamples           = 4
-
 	// maxTolerance is the queue delay that the limit allows. A short queue keeps the server's workers busy.
 	maxTolerance = 400 * time.Millisecond
 
@@ -66,19 +42,6 @@ type Limit struct {
 	probedAt time.Time
 	goodAt   time.Time                // when the delay was last tolerable
 	fastest  map[string]time.Duration // since goodAt, by kind
-}
-
-// window sums up consecutive samples.
-type window struct {
-	began       time.Time
-	samples     int
-	timeouts    int
-	inFlight    int
-	took        time.Duration
-	delay       time.Duration // the least
-	latestStart time.Time     // of its calls
-	improved    bool          // a response was much faster than the base
-	exhausted   bool          // a call had to wait
 }
 
 // New returns a limit of o.Max.
@@ -124,24 +87,17 @@ func (l *Limit) Record(now time.Time, s Sample) {
 	w := &l.window
 	stale := now.Sub(w.began) > releaseAfter
 	if stale {
-		*w = window{began: now, delay: math.MaxInt64}
+		*w = newWindow(now)
 	}
 	if s.Took >= l.opts.Timeout {
 		w.timeouts++
 	} else {
 		l.learn(s)
 	}
-	w.samples++
-	w.latestStart = now.Add(-s.Took)
-	w.inFlight += s.InFlight
-	w.took += s.Took
-	w.delay = min(w.delay, s.Took-l.bases[s.Kind])
-
-	age := now.Sub(w.began)
-	complete := age >= minWindow && w.samples >= minSamples
-	if complete || age >= maxWindow {
+	w.add(now, s)
+	if w.complete(now) {
 		l.conclude(now)
-		*w = window{began: now, delay: math.MaxInt64}
+		*w = newWindow(now)
 	}
 }
 
@@ -169,9 +125,14 @@ func lower(minima map[string]time.Duration, kind string, d time.Duration) {
 // conclude applies the window that has just ended.
 func (l *Limit) conclude(now time.Time) {
 	w := &l.window
+	_, lowered := l.Value(now)
+	delay, bias := w.queueDelay(l.bases)
+	w.delay = delay
+	if lowered { // the bias would leave workers idle; before that, a growing queue also makes the responses vary
+		w.delay -= bias
+	}
 	l.delay = w.delay
 	l.trend.add(now, w, l.tolerance()/3)
-	_, lowered := l.Value(now)
 	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
 	if tolerable || !lowered {
 		l.goodAt = now
@@ -212,20 +173,6 @@ func (l *Limit) explore(now time.Time) {
 }
 
 func (l *Limit) set(limit int) { l.limit = min(max(limit, l.opts.Min), l.opts.Max) }
-
-func (w *window) allTimedOut() bool { return w.timeouts == w.samples }
-
-func (w *window) meanInFlight() float64 { return float64(w.inFlight) / float64(w.samples) }
-
-// inFlightFor estimates how many calls in flight would have caused the given queue delay.
-func (w *window) inFlightFor(delay time.Duration) int {
-	if w.allTimedOut() { // the real delay is unknown
-		return int(w.meanInFlight() / 2)
-	}
-	took := max(w.took/time.Duration(w.samples), time.Millisecond)
-	wanted := took - w.delay + delay
-	return int(w.meanInFlight() * float64(wanted) / float64(took))
-}
 
 // isQueuing reports whether the window shows a queue that needs the limit.
 func (l *Limit) isQueuing() bool {

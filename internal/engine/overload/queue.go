@@ -11,7 +11,7 @@ const (
 
 const (
 	// maxTarget is the delay of a probe that the size of a batch aims for. Purchases wait that long for each of their steps.
-	maxTarget = 50 * time.Millisecond
+	maxTarget = 30 * time.Millisecond
 	minBatch  = 8
 	// refusalsPerRelease paces the refusals. Clients that retry at once could otherwise use up all of the processors' time.
 	refusalsPerRelease = 8

@@ -43,8 +43,8 @@ CARTD_BACK_OFFICE_PAGE=true
 # Keeps a guest's orders from the next customer who logs in on the same browser.
 CARTD_SEPARATE_GUEST_ORDERS=true
 
-# Under overload, refuses a share of the requests, so that the others stay fast and payments finish.
-CARTD_MAX_QUEUE_DELAY=50ms
+# Under overload, reads and writes wait behind purchases, and are refused after this time.
+CARTD_MAX_QUEUE_DELAY=3s
 
 # The storefront's origin, and the proxy that reports each shopper's address.
 CARTD_CORS_ORIGIN=%s

@@ -26,3 +26,21 @@ func TestOverloadIsANote(t *testing.T) {
 		}
 	}
 }
+
+func TestBottlenecksAreNotes(t *testing.T) {
+	now := time.Now()
+	held := func(ago time.Duration) *Pricing {
+		return &Pricing{Endpoints: []Endpoint{{Name: "quote", LastHeld: now.Add(-ago)}}}
+	}
+	for want, doc := range map[string]*Document{
+		"have been queuing for 5s, and wait 2s": {Time: now, Overload: &Overload{QueuingSince: now.Add(-5 * time.Second), QueueDelay: 2}},
+		"back end is the bottleneck":            {Time: now, Pricing: held(time.Second)},
+	} {
+		if got := Judge(doc); len(got) != 1 || got[0].Level != OK || !strings.Contains(got[0].Says, want) {
+			t.Errorf("got %v, want a note with %q", got, want)
+		}
+	}
+	if got := Judge(&Document{Time: now, Pricing: held(time.Hour)}); len(got) > 0 {
+		t.Errorf("got %v an hour after the crowd", got)
+	}
+}
