@@ -8,6 +8,8 @@ import (
 	"time"
 	"unsafe"
 
+	"cartd/cart"
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 )
 
@@ -48,6 +50,10 @@ func (c *cache) get(ctx context.Context, id rules.ID, version uint64, ask func()
 		if !found {
 			c.fill(ctx, e, ask)
 			return e.response, false, e.err
+		}
+		if cart.IsCheckout(ctx) && !sched.Closed(e.done) { // that call may be held back behind other display quotes
+			r, err = ask()
+			return r, false, err
 		}
 		select {
 		case <-e.done:

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/internal/testutil"
 )
@@ -68,4 +69,15 @@ func TestCacheSharesACallUnlessItsRequestIsCanceled(t *testing.T) {
 			t.Errorf("got %d calls, want 1", calls)
 		}
 	})
+}
+
+func TestOpeningDoesNotWaitForADisplayQuote(t *testing.T) {
+	var c cache
+	id := rules.NewID()
+	c.find(id, 1) // never filled, like a quote that is held back
+	ctx, cancel := context.WithTimeout(cart.ForCheckout(t.Context()), 10*time.Second)
+	defer cancel()
+	if _, shared, err := c.get(ctx, id, 1, func() (Response, error) { return Response{}, nil }); shared || err != nil {
+		t.Errorf("shared: %v; error: %v", shared, err)
+	}
 }

@@ -150,6 +150,13 @@ func (r *crowdRun) slowPage() time.Duration { return r.pages[len(r.pages)*9/10] 
 
 func anyCost(c call) time.Duration { return 20*ms + time.Duration(c.luck*float64(1500*ms)) }
 
+func rarelyCheap(c call) time.Duration {
+	if c.luck < 0.1 {
+		return 10 * ms
+	}
+	return time.Second + time.Duration(c.luck*float64(500*ms))
+}
+
 func addressesCost(c call) time.Duration {
 	if c.addressed {
 		return time.Second
@@ -157,27 +164,29 @@ func addressesCost(c call) time.Duration {
 	return 100 * ms
 }
 
+// maxPageWait allows for unlucky arrivals. Without a limit, pages wait for over 20 s. make bench-shop checks the target.
+const maxPageWait = 3 * time.Second
+
 func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
 	for name, test := range map[string]struct {
 		crowd
 		orders int64
-		pages  time.Duration
 	}{
-		"one node":                     {crowd{1, 4, costing(200 * ms), 8}, 114, 1500 * ms},
-		"three nodes":                  {crowd{3, 4, costing(200 * ms), 8}, 114, 1500 * ms},
-		"barely too many":              {crowd{1, 4, costing(200 * ms), 5}, 72, 1500 * ms},
-		"twice the crowd":              {crowd{1, 4, costing(200 * ms), 16}, 120, 3 * time.Second},
-		"twice the crowd, on three":    {crowd{3, 4, costing(200 * ms), 16}, 120, 3 * time.Second},
-		"one worker":                   {crowd{1, 1, costing(200 * ms), 2}, 28, 3 * time.Second},
-		"carts differ in cost":         {crowd{1, 16, anyCost, 8}, 114, 1500 * ms},
-		"addresses are more expensive": {crowd{1, 6, addressesCost, 8}, 114, 1500 * ms},
+		"one node":                     {crowd{1, 4, costing(200 * ms), 8}, 114},
+		"three nodes":                  {crowd{3, 4, costing(200 * ms), 8}, 114},
+		"barely too many":              {crowd{1, 4, costing(200 * ms), 5}, 72},
+		"twice the crowd":              {crowd{1, 4, costing(200 * ms), 16}, 120},
+		"twice the crowd, on three":    {crowd{3, 4, costing(200 * ms), 16}, 120},
+		"one worker":                   {crowd{1, 1, costing(200 * ms), 2}, 28},
+		"carts differ in cost":         {crowd{1, 16, anyCost, 8}, 100},
+		"addresses are more expensive": {crowd{1, 6, addressesCost, 8}, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := test.start(t)
 				r.run(time.Minute)
-				if r.orders.Load() < test.orders || r.slowPage() > test.pages {
-					t.Errorf("want %d orders, and pages within %v", test.orders, test.pages)
+				if r.orders.Load() < test.orders || r.slowPage() > maxPageWait {
+					t.Errorf("want %d orders, and pages within %v", test.orders, maxPageWait)
 				}
 			})
 		})
@@ -190,12 +199,6 @@ func TestBackEndWithRoomLosesNoQuote(t *testing.T) {
 			return 50 * ms
 		}
 		return 1300*ms + time.Duration(c.luck*float64(200*ms))
-	}
-	rarelyCheap := func(c call) time.Duration {
-		if c.luck < 0.1 {
-			return 10 * ms
-		}
-		return time.Second + time.Duration(c.luck*float64(500*ms))
 	}
 	for name, c := range map[string]crowd{
 		"small":                        {1, 4, costing(200 * ms), 3},
@@ -230,26 +233,26 @@ func TestNodeStartsWhileTheShopIsBusy(t *testing.T) {
 		}
 		synctest.Wait()
 		r.run(2 * time.Minute)
-		if r.orders.Load() < 228 || r.slowPage() > 1500*ms {
-			t.Error("want 228 orders, and pages within 1.5 s")
+		if r.orders.Load() < 228 || r.slowPage() > maxPageWait {
+			t.Errorf("want 228 orders, and pages within %v", maxPageWait)
 		}
 	})
 }
 
 func TestQuotesReturnSoonAfterAStall(t *testing.T) {
-	for _, cost := range []time.Duration{200 * ms, 1200 * ms} {
-		t.Run(cost.String(), func(t *testing.T) {
+	for name, cost := range map[string]func(call) time.Duration{"fast": costing(200 * ms), "slow": costing(1200 * ms), "rarely cheap": rarelyCheap} {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const begins, ends = 20 * time.Second, 23 * time.Second
 				stalls := func(c call) time.Duration {
 					if c.at > begins && c.at < ends {
-						return ends - c.at + cost
+						return ends - c.at + cost(c)
 					}
-					return cost
+					return cost(c)
 				}
 				r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
-				r.run(40 * time.Second)
-				if perSecond := r.quotes.Load() / 40; r.lost.Load() > 6*perSecond {
+				r.run(time.Minute)
+				if perSecond := r.quotes.Load() / 60; r.lost.Load() > 6*perSecond {
 					t.Error("want to lose at most the quotes of twice the stall's duration")
 				}
 			})

@@ -65,6 +65,9 @@ func newDisplayQueue(e *endpoint) *displayQueue {
 
 // acquire waits for a permit, which the caller must release. It gives up when too little time would be left for the call.
 func (q *displayQueue) acquire(ctx context.Context, at progress) (*permit, error) {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
+	}
 	p := &permit{progress: at, decided: make(chan struct{})}
 	maxWait := q.enqueue(p)
 	select {

@@ -66,8 +66,9 @@ func (w *window) receive(r result) {
 func (w *window) fill(ctx context.Context) error {
 	now := time.Now()
 	limit, _ := w.limit.Value(now)
-	maxAbandoned := limit * 3 / 4 // so that a slow receiver's backlog of abandoned carts cannot block checkout events
-	free := min(limit, w.ceiling) - w.leased
+	maxAbandoned := limit * 3 / 4                    // so that a slow receiver's backlog of abandoned carts cannot block checkout events
+	surplus := max(0, len(w.abandoned)-maxAbandoned) // leased before the limit fell
+	free := min(limit+surplus, w.ceiling, maxInFlight) - w.leased
 	if free <= 0 || !w.backlog {
 		return nil
 	}

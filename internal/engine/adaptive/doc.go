@@ -9,7 +9,8 @@
 //
 // A server that has merely become slower shows a delay too, and holding calls back would not help it. But its delay jumps and
 // stays, whereas a queue keeps growing. The limit therefore applies only after the delay has risen several times in a row, or once
-// calls are lost anyway. It ends when no call has had to wait for a while.
+// calls are lost anyway. It ends when no call has had to wait for a while, or when a server that had only stalled
+// responds again.
 //
 // Meanwhile, each window scales the calls in flight by the ratio of the wanted response time to the actual one (Little's law).
 // Adding one call after each good window makes several nodes converge on equal shares. A delay that no limit reduces becomes part

@@ -11,6 +11,7 @@ const (
 
 	// The first responses may have queued already. Halving the limit now and then reveals faster ones.
 	probeEvery   = 6 * time.Second
+	safeFor      = 4 * time.Second
 	rebaseAfter  = 8 * time.Second  // of a delay above the tolerance
 	releaseAfter = 10 * time.Second // without a call that had to wait
 )
@@ -37,7 +38,12 @@ type Limit struct {
 
 	trend trend
 
-	limit    int // 0 unless it applies
+	// The calls in flight when there last was no queue. A run of expensive calls must not cut the limit below that.
+	safe   int
+	safeAt time.Time
+
+	limit    int  // 0 unless it applies
+	stalled  bool // it applies only because the server has stopped responding
 	neededAt time.Time
 	probedAt time.Time
 	goodAt   time.Time                // when the delay was last tolerable
@@ -133,6 +139,7 @@ func (l *Limit) conclude(now time.Time) {
 	}
 	l.delay = w.delay
 	l.trend.add(now, w, l.tolerance()/3)
+	l.updateSafe(now, delay)
 	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
 	if tolerable || !lowered {
 		l.goodAt = now
@@ -140,18 +147,38 @@ func (l *Limit) conclude(now time.Time) {
 	}
 	switch {
 	case !lowered && l.isQueuing():
+		recurring := now.Sub(l.neededAt) <= releaseAfter
+		l.stalled = w.allTimedOut() && !l.trend.piledUp(w) && !recurring
 		l.neededAt = now
 		l.probedAt = now
-		l.set(w.inFlightFor(l.tolerance()))
+		l.set(max(l.safe, w.inFlightFor(l.tolerance())))
 	case !lowered:
+	case l.stalled && w.timeouts == 0:
+		l.limit = 0
+		l.trend = trend{}
 	case tolerable:
 		l.explore(now)
 	case now.Sub(l.goodAt) < rebaseAfter:
-		l.set(min(l.limit, w.inFlightFor(l.tolerance()/2)))
+		l.set(min(l.limit, max(l.safe, w.inFlightFor(l.tolerance()/2))))
 	default:
 		maps.Copy(l.bases, l.fastest)
 		l.goodAt = now
 		clear(l.fastest)
+	}
+}
+
+func (l *Limit) updateSafe(now time.Time, delay time.Duration) {
+	w := &l.window
+	if w.improved || w.allTimedOut() {
+		l.safe = 0
+		return
+	}
+	if now.Sub(l.safeAt) > safeFor {
+		l.safe = 0
+	}
+	if delay <= l.tolerance()/4 {
+		l.safe = int(w.meanInFlight())
+		l.safeAt = now
 	}
 }
 

@@ -38,6 +38,9 @@ func (t *trend) add(now time.Time, w *window, step time.Duration) {
 
 // growing reports whether the queue has been growing up to the latest window.
 func (t *trend) growing(latest *window) bool {
-	piledUp := latest.meanInFlight() >= minPileUp*t.inFlight+minPiledCalls
-	return t.rises >= minRises && t.samples >= minTrendSamples && piledUp
+	return t.rises >= minRises && t.samples >= minTrendSamples && t.piledUp(latest)
+}
+
+func (t *trend) piledUp(latest *window) bool {
+	return latest.meanInFlight() >= minPileUp*t.inFlight+minPiledCalls
 }
