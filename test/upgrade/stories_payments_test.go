@@ -159,7 +159,7 @@ func (b *bank) serve(w http.ResponseWriter, r *http.Request) {
 		call.Reference = bankReference(call.CheckoutID, call.Attempt)
 	}
 	state := b.act(call.Action, call.Reference)
-	fmt.Fprintf(w, `{"state":%q,"reference":%q,"url":%q}`, state, call.Reference, bankPages+call.Reference)
+	_, _ = fmt.Fprintf(w, `{"state":%q,"reference":%q,"url":%q}`, state, call.Reference, bankPages+call.Reference)
 }
 
 // act applies an action to a payment, and returns the state to report.
