@@ -169,7 +169,7 @@ func TestAdoptionDoesNotTouchLiveTables(t *testing.T) {
 	if err := d.apply(additions.Quick); !additions.IsContention(err) {
 		t.Fatalf("got %v, want a lock timeout for the columns that 0.3.0 lacks", err)
 	}
-	d.want(versionsIn("cartd_additions"), "labels views probes")
+	d.want(versionsIn("cartd_additions"), "labels views probes timelines")
 	release()
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()
@@ -223,18 +223,18 @@ func TestBlockedAdditionDoesNotStopTheOthers(t *testing.T) {
 	if err := d.apply(additions.Quick); !additions.IsContention(err) {
 		t.Fatalf("got %v, want a lock timeout", err)
 	}
-	d.want(versionsIn("cartd_additions"), "views probes")
+	d.want(versionsIn("cartd_additions"), "views probes timelines")
 
 	release()
 	d.wantError(additions.Quick, additions.ErrLargeTable)
 	d.want("SELECT count(kind) FROM carts", "0")
-	d.want(versionsIn("cartd_additions"), "views probes")
+	d.want(versionsIn("cartd_additions"), "views probes timelines")
 	d.check(d.apply(additions.Full))
 	d.wantComplete()
 
 	d.exec("DROP INDEX carts_by_label")
 	d.wantError(additions.Quick, additions.ErrLargeTable)
-	d.want(versionsIn("cartd_additions"), "views email_hashes probes")
+	d.want(versionsIn("cartd_additions"), "views email_hashes probes timelines")
 }
 
 func TestAnotherInstallationInTheSearchPath(t *testing.T) {
@@ -382,7 +382,7 @@ func restoreOlderDump(d database, server *pgtest.Server, name string, args ...st
 
 	run(d, server, "pg_restore", name, append(args, "--clean", "--single-transaction", dump)...)
 	d.want("SELECT note FROM fragments_notes", "lease")
-	d.want(versionsIn("cartd_additions"), "labels views email_hashes probes") // no longer true
+	d.want(versionsIn("cartd_additions"), "labels views email_hashes probes timelines") // no longer true
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()
 	d.want("SELECT count(kind) FROM carts", "0")
