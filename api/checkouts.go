@@ -121,7 +121,12 @@ func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID 
 
 // CancelCheckout cancels a checkout that will not be paid.
 func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
-	s.serveCheckout(w, r, checkoutID, s.checkouts.Cancel)
+	cancel := s.checkouts.Cancel
+	if s.payments != nil {
+		allowForPayment(w)
+		cancel = s.payments.Cancel
+	}
+	s.serveCheckout(w, r, checkoutID, cancel)
 }
 
 // CompleteCheckout completes a checkout and records the sale.

@@ -72,6 +72,23 @@ func TestLastUnit(t *testing.T) {
 	}
 }
 
+func TestLoweredLimitAppliesToNewPayments(t *testing.T) {
+	m, _ := openPricedShop(t)
+	m.limit(4)
+	started, fits, late, withoutAttempt := m.guestScene(), m.guestScene(), m.guestScene(), m.guestScene()
+	m.pay(started).want(201)
+	m.limit(2)
+	m.pay(fits).want(201)
+	m.pay(late).wantProblem(409, "hold-unavailable", "")
+	m.do("POST", late.payPath(), "", late.credentials...).wantProblem(409, "hold-unavailable", "")
+
+	m.limit(0)
+	m.pay(started).want(200)
+	m.complete(started, `{"attempt":1}`).want(200)
+	m.complete(withoutAttempt, "").want(200)
+	m.wantUsage("sku:A", 2, 1)
+}
+
 func TestAllLinesOfASKUCount(t *testing.T) {
 	m, c := openPricedShop(t)
 	m.limit(5)

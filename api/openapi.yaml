@@ -1140,8 +1140,9 @@ paths:
         Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
         the customer cart into which that cart was merged. The request has no body.
 
-        While a payment attempt is pending, a shopper gets 409 `payment-pending`. A `storefront` key can still cancel
-        the checkout, which ends the attempt.
+        While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
+        shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+        always cancel the checkout, which ends the attempt.
       parameters:
         - $ref: '#/components/parameters/RequestID'
       responses:

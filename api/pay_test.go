@@ -45,6 +45,15 @@ func (m *fullShop) payingWith(e endpointFunc, g Guard) *shop {
 func (c scene) payPath() string    { return checkoutsRoute + "/" + c.checkout + "/pay" }
 func (c scene) settlePath() string { return checkoutsRoute + "/" + c.checkout + "/settle" }
 
+func TestShopperCancelsAManagedPayment(t *testing.T) {
+	m, _ := openPricedShop(t)
+	m.limit(1)
+	first, second := m.guestScene(), m.guestScene()
+	m.do("POST", first.payPath(), "", first.credentials...).want(200)
+	m.send(first.request("POST "+cancelRoute, first.credentials...)).want(200).wantContains(`"state":"cancelled"`)
+	m.pay(second).want(201)
+}
+
 func TestPayAndSettle(t *testing.T) {
 	m := openFullShop(t)
 	var created payment.Call

@@ -239,3 +239,23 @@ func TestListSalesLimits(t *testing.T) {
 	catalog.down = true
 	list("?sku=A&currency=EUR").wantProblem(503, "pricing-unavailable", "")
 }
+
+// loweredCatalog has a cached limit of 0 for every item, unless freshness is Missing.
+type loweredCatalog struct {
+	uncachedCatalog
+	freshness cart.Freshness
+}
+
+func (c *loweredCatalog) Cached(string, rules.Item) (rules.Listing, cart.Freshness) {
+	return rules.Listing{ForSale: true, UnitPrice: 100, Quantities: rules.QuantityRule{SalesLimit: new(int64(0))}}, c.freshness
+}
+
+func TestPaymentObeysOnlyAFreshCachedLimit(t *testing.T) {
+	for freshness, want := range map[cart.Freshness]int{cart.Fresh: 409, cart.Stale: 201, cart.Missing: 201} {
+		catalog := &loweredCatalog{freshness: cart.Missing}
+		m, c := openPricedShop(t, func(_ *Options, o *cart.Options) { o.LiveCatalog = catalog })
+		c = m.withCheckout(c)
+		catalog.freshness, catalog.down = freshness, true
+		m.pay(c).want(want)
+	}
+}

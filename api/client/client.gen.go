@@ -2068,8 +2068,9 @@ type ClientInterface interface {
 	// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
 	// the customer cart into which that cart was merged. The request has no body.
 	//
-	// While a payment attempt is pending, a shopper gets 409 `payment-pending`. A `storefront` key can still cancel
-	// the checkout, which ends the attempt.
+	// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
+	// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+	// always cancel the checkout, which ends the attempt.
 	//
 	// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
 	CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -2789,8 +2790,9 @@ func (c *Client) GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEdit
 // Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
 // the customer cart into which that cart was merged. The request has no body.
 //
-// While a payment attempt is pending, a shopper gets 409 `payment-pending`. A `storefront` key can still cancel
-// the checkout, which ends the attempt.
+// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
+// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+// always cancel the checkout, which ends the attempt.
 //
 // Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
 func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -4675,8 +4677,9 @@ type ClientWithResponsesInterface interface {
 	// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
 	// the customer cart into which that cart was merged. The request has no body.
 	//
-	// While a payment attempt is pending, a shopper gets 409 `payment-pending`. A `storefront` key can still cancel
-	// the checkout, which ends the attempt.
+	// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
+	// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+	// always cancel the checkout, which ends the attempt.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -5928,8 +5931,9 @@ func (c *ClientWithResponses) GetCheckoutWithResponse(ctx context.Context, check
 // Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
 // the customer cart into which that cart was merged. The request has no body.
 //
-// While a payment attempt is pending, a shopper gets 409 `payment-pending`. A `storefront` key can still cancel
-// the checkout, which ends the attempt.
+// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
+// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+// always cancel the checkout, which ends the attempt.
 //
 // Returns a wrapper object for the known response body format(s).
 //

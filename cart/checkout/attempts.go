@@ -52,7 +52,15 @@ func (a Attempts) Includes(b Attempts) bool {
 
 // Pending reports whether the checkout has a pending payment attempt at the given time.
 func (h Head) Pending(now time.Time) bool {
-	return h.Attempts.Failed < h.Attempts.Started && !h.State.final() && !h.tooLate(now)
+	return h.Attempts.Failed < h.Attempts.Started && !h.State.final() && !h.lapsed(now)
+}
+
+// lapsed reports whether an attempt that nothing has ended has expired.
+func (h Head) lapsed(now time.Time) bool {
+	if h.Processing {
+		return now.After(h.ExpiresAt.Add(watch.SlowPayment))
+	}
+	return h.tooLate(now)
 }
 
 // tooLate reports whether the period for late payments has ended.
@@ -144,7 +152,7 @@ func (c *Checkout) latestAttempt(now time.Time) *Payment {
 		p.State = PaymentFailed
 	case c.State.final():
 		p.State = PaymentCancelled
-	case c.tooLate(now):
+	case c.lapsed(now):
 		p.State = PaymentExpired
 	}
 	return p

@@ -14,7 +14,7 @@ import (
 // The lifetimes of checkouts and related data.
 const (
 	DefaultTTL  = time.Hour            // from opening until a checkout expires
-	LatePayment = 7 * 24 * time.Hour   // how long after expiry a checkout can still be completed
+	LatePayment = 7 * 24 * time.Hour   // how long after expiry a checkout can still be completed, unless a managed attempt pays for it
 	KeyWindow   = rules.RetryWindow    // how long the idempotency key of an opening is recognized
 	Retention   = 365 * 24 * time.Hour // how long the ledger keeps its data
 )
@@ -58,6 +58,9 @@ type Head struct {
 	ExpiresAt   time.Time
 	CompletedAt time.Time // zero unless the checkout is completed
 	Attempts    Attempts  // set only by a [PaymentLedger]
+	// Processing means that the shop's payment endpoint has answered "processing" for the latest attempt, and that the attempt still has
+	// its reservation. It then stays pending for 30 days after the expiry, instead of [LatePayment].
+	Processing bool `json:",omitempty"`
 }
 
 // Checkout is an offer (a frozen copy of a cart, for payment) together with its id and lifecycle state.

@@ -92,16 +92,12 @@ func (s *Service) complete(ctx context.Context, c *Checkout, orderID string, att
 }
 
 // sell asks the ledger to complete c. Unless it returns an error, c is then completed or, if a cancellation came first,
-// canceled. It fails if a competing checkout was completed first or is being paid, or if c expired more than
-// [LatePayment] ago.
+// canceled. It fails if a competing checkout was completed first or is being paid, or if c is too old.
 func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt int) (err error) {
 	sale := c.sale(s.now())
 	sale.OrderID, sale.Attempt, sale.Watched = orderID, attempt, len(c.Watches) > 0
-	if c.tooLate(sale.Now.Add(-refundMargin)) {
-		return errFarTooLate
-	}
-	if c.tooLate(sale.Now) {
-		return errTooLate
+	if err := c.checkAge(attempt, sale.Now); err != nil {
+		return err
 	}
 	var head Head
 	var soldBy ID
@@ -126,6 +122,23 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt
 		if head.paidBy() != 0 {
 			s.counts.paymentsCompleted.Add(1)
 		}
+	}
+	return nil
+}
+
+// checkAge returns an error if it is too late for an attempt to complete c. Age alone never rejects a managed attempt: its
+// payment would be refunded, although this ledger may be an old copy of one that has the sale.
+func (c *Checkout) checkAge(attempt int, now time.Time) error {
+	_, managed := c.Watch(attempt)
+	switch {
+	case managed && !c.optionsErased:
+		return nil
+	case attempt == 0 && c.Pending(now):
+		return nil
+	case c.tooLate(now.Add(-refundMargin)):
+		return errFarTooLate
+	case c.tooLate(now):
+		return errTooLate
 	}
 	return nil
 }

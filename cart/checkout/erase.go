@@ -199,8 +199,8 @@ func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
 	return nil
 }
 
-// closed reports whether it is too late to complete the checkout.
-func (h Head) closed(now time.Time) bool { return h.State.final() || h.tooLate(now) }
+// closed reports whether it is too late to complete the checkout, except with a managed attempt that has ended.
+func (h Head) closed(now time.Time) bool { return h.State.final() || h.lapsed(now) }
 
 func (c *Checkout) hasOptions() bool {
 	return slices.ContainsFunc(c.Lines, func(l rules.OfferLine) bool { return len(l.Options) > 0 })

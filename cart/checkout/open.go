@@ -11,6 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/engine/handoff"
 	"cartd/internal/engine/hold"
+	"cartd/internal/engine/watch"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
@@ -154,10 +155,10 @@ func ifPresent[T any](value T, ok bool) *T {
 }
 
 // sources returns the sorted ids of the carts whose checkouts compete with those of cart id: the cart itself, and the
-// guest carts merged into it so recently that they may still have a completable checkout.
+// guest carts merged into it so recently that they may still have a pending payment.
 func (s *Service) sources(id rules.ID, state *rules.State, now time.Time) []rules.ID {
 	const maxPartition = 24 * time.Hour // how long a region may have been unaware of the login
-	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-LatePayment)), id)
+	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-watch.SlowPayment)), id)
 	slices.SortFunc(carts, compareCarts)
 	return carts
 }

@@ -64,6 +64,7 @@ func (s *Service) startPayment(ctx context.Context, c *Checkout, sale Sale) (sta
 	if _, priced := c.Total(); !priced {
 		return false, errNoTotal
 	}
+	sale.Holds = s.quotes.WithCurrentLimits(sale.Holds, &c.Offer)
 	var result Reserved
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
 		result, err = s.ledger.StartPayment(ctx, sale)

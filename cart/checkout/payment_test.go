@@ -81,6 +81,16 @@ func TestPaymentReservesAcrossRegionsAndLogins(t *testing.T) {
 	equal(t, "state after an erasure", must(w.eu.complete(asGuest)).State, checkout.Completed)
 }
 
+// A guest's debit can be pending for 30 days, and reserves the guest's cart.
+func TestCustomerCompetesWithTheGuestCartForAMonth(t *testing.T) {
+	w := newPricedShop(t)
+	guest, ada := w.eu.guest(add("A", 1)), customer("ada")
+	must(w.eu.logIn(guest, ada))
+	w.skip(30 * 24 * time.Hour)
+	loggedIn := must(w.eu.Get(w.eu.ctx, w.eu.open(w.eu.do(ada, set("A", 2))), backEnd))
+	equal(t, "claimed carts", len(must(loggedIn.Row().Sale()).Turns), 2)
+}
+
 func TestWhenAPaymentCannotStart(t *testing.T) {
 	w := newShop(t)
 	r := w.eu

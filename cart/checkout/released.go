@@ -179,3 +179,7 @@ func (basicLedger) SetWatchedReference(context.Context, ID, int, string, time.Ti
 }
 
 func (basicLedger) RestartWatches(context.Context, ID, []int, time.Time) error { return nil }
+
+func (basicLedger) FailUnlessProcessing(context.Context, ID, int) (Head, error) {
+	return Head{}, watch.ErrNoTable
+}

@@ -150,6 +150,8 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return errHoldsPaused
 	case errors.Is(err, watch.ErrNoTable):
 		return errNoWatches
+	case errors.Is(err, watch.ErrRefundOwed):
+		return errFarTooLate
 	case errors.Is(err, errNotSelective):
 		return errNoEraser
 	case errors.Is(err, ErrNoPayments):

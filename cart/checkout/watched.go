@@ -22,6 +22,7 @@ var errNoWatches = &rules.Error{
 // watchLedger is the part of a ledger that changes watches together with their attempts.
 type watchLedger interface {
 	SetWatchedReference(ctx context.Context, id ID, attempt int, reference string, now time.Time) (Head, error)
+	FailUnlessProcessing(ctx context.Context, id ID, attempt int) (Head, error)
 	RestartWatches(ctx context.Context, id ID, attempts []int, now time.Time) error
 }
 
@@ -72,6 +73,25 @@ func (s *Service) SetWatchedReference(ctx context.Context, c *Checkout, attempt 
 		c.setHead(head, s.now())
 	}
 	return err
+}
+
+// FailUnlessProcessing is like [Service.FailPayment], but leaves an attempt pending if its payment may have been processing.
+func (s *Service) FailUnlessProcessing(ctx context.Context, c *Checkout, attempt int) (err error) {
+	defer s.counts.countOutcome(&err)
+	var head Head
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		head, err = s.ledger.FailUnlessProcessing(ctx, c.ID, attempt)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	c.setHead(head, s.now())
+	if head.Attempts.Failed >= attempt {
+		s.counts.paymentsFailed.Add(1)
+		s.watchEnded(ctx, c, attempt)
+	}
+	return nil
 }
 
 // CompleteWatched is like [Service.CompleteAttempt]. It accepts a sale by the same attempt that has another order id.

@@ -1,6 +1,7 @@
 package mutation
 
 import (
+	"slices"
 	"testing"
 
 	"cartd/internal/testutil"
@@ -40,10 +41,39 @@ var paymentFaults = []fault{
 	{"a cancellation of the payment that bought", "internal/engine/payment/check.go", "return k.hasState(attempt, checkout.PaymentCompleted)", "attempt = 0", "canceled-order"},
 }
 
+// slowPaymentFaults are for the part of the model that takes weeks.
+var slowPaymentFaults = []fault{
+	{
+		"a debit that loses its reservation after a week", "cart/checkout/sqlledger/payment.go", `args["slow_lapsed"] =`,
+		"now = now.Add(watch.SlowPayment - checkout.LatePayment)", "slow-order",
+	},
+	{"a managed payment that is rejected for its age", "cart/checkout/close.go", "_, managed := c.Watch(attempt)", "attempt = 0", "needless-refund"},
+	{
+		"a late refund that is not withheld", "cart/checkout/sqlledger/refunds.go", "withheld := ",
+		`args["late"] = checkout.Retention.Milliseconds()`, "refunded-order",
+	},
+	{
+		"a late sale that ignores its limit", "cart/checkout/sqlledger/close.go", "t.addClaims(s, args, ifUndecided)",
+		`args["lapsed"] = int64(0)`, "holds",
+	},
+	{
+		"a payment that blocks other methods", "internal/engine/payment/check.go", "if err := k.checkouts.FailUnlessProcessing(",
+		"return cause", "blocked",
+	},
+	{
+		"a debit that is replaced without a reply", "internal/engine/payment/check.go", "if err := k.checkouts.FailUnlessProcessing(",
+		"return k.fail(ctx, attempt)", "slow-order",
+	},
+}
+
+var allPaymentFaults = slices.Concat(paymentFaults, slowPaymentFaults)
+
 // TestPaymentFaultsFitTheSources fails without building anything if the code that a fault is planted in has changed.
-func TestPaymentFaultsFitTheSources(t *testing.T) { plantFaults(t, paymentFaults) }
+func TestPaymentFaultsFitTheSources(t *testing.T) { plantFaults(t, allPaymentFaults) }
 
 func TestPlantedPaymentFaults(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
-	expectFound(t, plantFaults(t, paymentFaults).BuildTest("internal/engine/payment"), "TestModel", paymentFaults)
+	binary := plantFaults(t, allPaymentFaults).BuildTest("internal/engine/payment")
+	expectFound(t, binary, "TestModel", paymentFaults)
+	expectFound(t, binary, "TestModelOfWeeks", slowPaymentFaults)
 }

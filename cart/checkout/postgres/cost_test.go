@@ -125,6 +125,7 @@ func TestPlansSurviveGrowth(t *testing.T) {
 				INSERT INTO cartd_ledger_payments SELECT id, 1, 0, 0, 1, 0, '' FROM ids;
 				INSERT INTO cartd_ledger_reservations SELECT id, id, 1, 1e15 FROM ids;
 				INSERT INTO cartd_ledger_watches SELECT id, 1, 1, 1e15, '', '', 1e15, NULL, FALSE, NULL, FALSE FROM ids;
+				INSERT INTO cartd_ledger_processing SELECT id, 1, 1, FALSE FROM ids;
 				INSERT INTO cartd_ledger_holds SELECT id, id, 1, FALSE FROM ids;
 				INSERT INTO cartd_ledger_hold_counters SELECT id, 1 FROM ids;
 				CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()`)

@@ -14,7 +14,7 @@ import (
 
 func TestRoleThatMayNotUseTheLaterTables(t *testing.T) {
 	const later = "cartd_ledger_attempts, cartd_ledger_deferred_erasures, cartd_ledger_holds, cartd_ledger_hold_counters, " +
-		"cartd_ledger_customer_merges, cartd_ledger_watches"
+		"cartd_ledger_customer_merges, cartd_ledger_watches, cartd_ledger_processing"
 	pg := startServer(t)
 	if _, err := Migrate(t.Context(), pg.URL, nil); err != nil {
 		t.Fatal(err)

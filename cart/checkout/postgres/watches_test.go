@@ -216,3 +216,24 @@ func TestWatchesAreSaved(t *testing.T) {
 	execute(t, url, truncateAll+", cartd_ledger_watches")
 	open(t, url, opts).wantReinserted(paying, sold)
 }
+
+func TestLedgerWithoutTheProcessingTable(t *testing.T) {
+	server := startServer(t)
+	if _, err := Migrate(t.Context(), server.URL, nil); err != nil {
+		t.Fatal(err)
+	}
+	execute(t, server.URL, `CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;
+		REVOKE ALL ON cartd_ledger_processing FROM shop`)
+	n := open(t, server.URL+"&user=shop", Options{})
+	o := n.watched(offerWithHolds(1))
+	n.Check(n.l.RecordProcessing(t.Context(), o.Row.ID, 1, false, o.Sale.Now))
+	head, err := n.l.FailUnlessProcessing(t.Context(), o.Row.ID, 1)
+	n.Check(err)
+	n.Equal("pending", head.Pending(o.Sale.Now), true)
+
+	o.Sale.Now = o.Sale.Now.Add(2 * checkout.LatePayment)
+	_, err = n.l.Purge(t.Context(), o.Sale.Now, 10)
+	n.Check(err)
+	head, _ = n.Sell(o)
+	n.Equal("state after a late payment", head.State, checkout.Completed)
+}

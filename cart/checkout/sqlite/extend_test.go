@@ -17,7 +17,8 @@ import (
 // asThirdRelease removes what release 0.3.0 did not create.
 const asThirdRelease = `DROP TABLE cartd_ledger_attempts; DROP TABLE cartd_ledger_deferred_erasures;
 	DROP TABLE cartd_ledger_holds; DROP TABLE cartd_ledger_hold_counters; DROP TABLE cartd_ledger_additions;
-	DROP TABLE cartd_ledger_customer_merges; DROP TABLE cartd_ledger_watches; DROP INDEX cartd_ledger_offers_email;`
+	DROP TABLE cartd_ledger_customer_merges; DROP TABLE cartd_ledger_watches; DROP TABLE cartd_ledger_processing;
+	DROP INDEX cartd_ledger_offers_email;`
 
 func count(t *testing.T, dir, from string) (n int) {
 	t.Helper()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/internal/engine/watch"
 )
 
 const (
@@ -18,6 +19,12 @@ const (
 	undecided    = "id = @id AND " + unindexedState + " IN ('open', 'expired')"
 	isUndecided  = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE " + undecided + ")"
 	ifUndecided  = "WHERE " + isUndecided
+
+	// isOnTime is true during the period for late payments of the checkout @id. After it, a node may have ignored or purged the
+	// reservation, so a sale is checked as if it had none.
+	isOnTime = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND expires_at >= @lapsed)"
+	// payingAttempt yields the attempt that a sale names, for a row of cartd_ledger_payments.
+	payingAttempt = "CASE WHEN @attempt = 0 AND failed < started THEN started ELSE @attempt END"
 
 	insertTurn      = "INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at) "
 	insertUncleared = "INSERT INTO cartd_ledger_uncleared (id, sold_at) SELECT @id, @now "
@@ -32,16 +39,19 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 		var t Transaction
 		t.addClaims(s, args, ifUndecided)
 		// Two checkouts can hold the same reservation after ledgers were merged. They must not block each other.
-		t.add(args, failIfReserved(ifUndecided+" AND NOT "+hasReservation), release,
-			"UPDATE cartd_ledger_payments SET paid_by = CASE WHEN @attempt = 0 AND failed < started THEN started ELSE @attempt END "+
-				ifUndecided+" AND checkout = @id",
+		failIfBlocked := failIfReserved(ifUndecided + " AND NOT (" + hasReservation + " AND " + isOnTime + ")")
+		if s.Watched {
+			failIfBlocked += " OR " + isBeingRefunded
+		}
+		t.add(args, failIfBlocked, release,
+			"UPDATE cartd_ledger_payments SET paid_by = "+payingAttempt+" "+ifUndecided+" AND checkout = @id",
 			insertUncleared+ifUndecided+" ON CONFLICT DO NOTHING")
 		if s.Watched {
 			t.addSoldWatches(args)
 		}
 		l.addEvent(&t, args, Completed, undecided)
 		if len(s.Holds) > 0 {
-			t.addHolds(s.ID, s.Holds, args, isUndecided, "NOT "+unfailed)
+			t.addHolds(s.ID, s.Holds, args, isUndecided, "NOT ("+unfailed+" AND "+isOnTime+")")
 			t.add(args, markSold+" AND "+isUndecided)
 		}
 		t.add(args, `UPDATE cartd_ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
@@ -64,6 +74,7 @@ func (l *Ledger) compete(
 		}
 		var t Transaction
 		taken, holder := t.addTaken(s), t.add(saleArgs(s), selectHolder)
+		owedRefund := t.add(saleArgs(s), selectOwedRefund)
 		checkHolds := l.addHoldCheck(ctx, &t, s.Holds, nil)
 		row, err = l.runAndGet(ctx, t, s.ID)
 		if err != nil || isFinal(row.State) {
@@ -74,14 +85,19 @@ func (l *Ledger) compete(
 		if rival != (checkout.ID{}) {
 			return row.Head, rival, nil
 		}
-		if row.Pending(s.Now) {
-			continue
+		if owedRefund.yielded() {
+			return row.Head, checkout.ID{}, watch.ErrRefundOwed
 		}
-		if len(holder.Rows) > 0 {
+		pending := row.Pending(s.Now)
+		ownsClaims := pending && s.Now.Sub(row.ExpiresAt) <= checkout.LatePayment
+		if holder.yielded() && !ownsClaims {
 			return row.Head, checkout.ID{}, &checkout.PaymentPendingError{
 				Checkout: asID(holder.Rows[0][0]),
 				Attempt:  int(as[int64](holder.Rows[0][1])),
 			}
+		}
+		if pending {
+			continue
 		}
 		if err := checkHolds(); err != nil {
 			return row.Head, checkout.ID{}, err
@@ -93,10 +109,10 @@ func (l *Ledger) compete(
 func isFinal(s checkout.State) bool { return s == checkout.Completed || s == checkout.Cancelled }
 
 func saleArgs(s checkout.Sale) Args {
-	return Args{
-		"id": s.ID[:], "order": s.OrderID, "attempt": int64(s.Attempt), "now": millis(s.Now), "lapsed": lapsed(s.Now),
+	return withLapses(Args{
+		"id": s.ID[:], "order": s.OrderID, "attempt": int64(s.Attempt), "now": millis(s.Now),
 		"entries": list(s.Keys), "claims": claims(s),
-	}
+	}, s.Now)
 }
 
 // addClaims adds the statements that lock a checkout and, if the given WHERE clause holds, claim its sale numbers and
@@ -135,7 +151,7 @@ func (l *Ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 
 // cancel cancels a checkout if it matches the SQL condition which.
 func (l *Ledger) cancel(ctx context.Context, id checkout.ID, now time.Time, which string) (checkout.Head, error) {
-	args := Args{"id": id[:], "now": millis(now), "lapsed": lapsed(now)}
+	args := withLapses(Args{"id": id[:], "now": millis(now)}, now)
 	var t Transaction
 	t.add(args, lockCheckout)
 	l.addChange(&t, args, checkout.Cancelled, which)

@@ -24,7 +24,7 @@ const (
 	unerasedAmong  = "FROM cartd_ledger_carts WHERE cart IN @carts AND NOT erased"
 
 	// These conditions are about a row of cartd_ledger_checkouts.
-	isBeingPaid   = "state IN ('open', 'expired') AND expires_at >= @lapsed AND " + hasUnfailedAttempt
+	isBeingPaid   = "state IN ('open', 'expired') AND " + mayBePending + " AND " + hasUnfailedAttempt
 	isUndelivered = "(SELECT count(*) FROM cartd_ledger_outbox WHERE subject = cartd_ledger_checkouts.id " +
 		"AND type = '" + string(Completed) + "') > 0"
 	mayPayAgain = "state = 'open' AND expires_at > @now AND " +
@@ -93,7 +93,7 @@ func (l *Ledger) retryDeferred(ctx context.Context, now time.Time) error {
 }
 
 func deferralArgs(carts []rules.ID, now time.Time) Args {
-	return Args{"carts": list(carts), "now": millis(now), "lapsed": lapsed(now), "grace": millis(now.Add(-completionGrace))}
+	return withLapses(Args{"carts": list(carts), "now": millis(now), "grace": millis(now.Add(-completionGrace))}, now)
 }
 
 // without returns a copy of carts that omits the excluded ones.

@@ -36,6 +36,10 @@ func (t *Transaction) addJoinedWatches(row checkout.Row) {
 		args := joinedWatchArgs(row.ID, w)
 		args["expires"] = millis(row.ExpiresAt)
 		t.add(args, mergeWatch)
+		if w.Processing {
+			args["refunding"] = false // the next check finds out
+			t.add(args, insertProcessing)
+		}
 	}
 	// The join has left the checkout out if an erasure deleted it here.
 	t.add(Args{"id": row.ID[:]},

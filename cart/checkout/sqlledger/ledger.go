@@ -112,6 +112,7 @@ type Stats struct {
 	PendingPayments int64     // payment attempts that are pending
 	OverduePayments int64     // those of them whose checkout has expired
 	OldestPayment   time.Time // when the oldest of them started
+	SlowPayments    int64     // overdue attempts whose payments have been processing
 	Watches         watch.Stats
 
 	Retained   int64 // checkouts and erasures that are kept in case of a failover
@@ -123,17 +124,19 @@ type Stats struct {
 func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 	result := l.retained.stats()
 	now := time.Now()
-	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"now": millis(now), "lapsed": lapsed(now)}, `SELECT * FROM
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), withLapses(Args{"now": millis(now)}, now), `SELECT * FROM
 		(SELECT count(*), min(occurred_at) FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
 		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
 		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared,
-		(SELECT count(DISTINCT checkout), count(DISTINCT CASE WHEN expires_at <= @now THEN checkout END), min(started_at)
-			FROM cartd_ledger_reservations WHERE expires_at >= @lapsed) AS payments, `+countWatches)
+		(SELECT count(DISTINCT checkout), count(DISTINCT CASE WHEN expires_at <= @now THEN checkout END), min(started_at),
+			count(DISTINCT CASE WHEN expires_at <= @now AND `+isForProcessing+` THEN checkout END)
+			FROM cartd_ledger_reservations WHERE `+isUnlapsed+`) AS payments, `+countWatches)
 	for _, r := range rows {
 		result.Unsent, result.OldestUnsent, result.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
 		result.Uncleared, result.OldestUncleared = as[int64](r[3]), asTime(r[4])
 		result.PendingPayments, result.OverduePayments, result.OldestPayment = as[int64](r[5]), as[int64](r[6]), asTime(r[7])
-		result.Watches = asWatchStats(r[8:])
+		result.SlowPayments = as[int64](r[8])
+		result.Watches = asWatchStats(r[9:])
 	}
 	return result, err
 }

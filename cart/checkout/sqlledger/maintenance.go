@@ -100,6 +100,7 @@ var purges = []struct{ table, key, old string }{
 	{"cartd_ledger_attempts", "checkout, attempt", `started_at < @before AND
 		(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_attempts.checkout) = 0 ORDER BY started_at`},
 	{watchesTable, "checkout, attempt", "started_at < @before AND " + isOrphan + " ORDER BY started_at"},
+	{processingTable, "checkout, attempt", hasNoLiveWatch},
 	{mergesTable, "id", isObsoleteMerge + " ORDER BY merged_at"},
 	{ReservationsTable, "claim, checkout", "NOT (" + binding + ")"},
 }
@@ -109,7 +110,7 @@ var purges = []struct{ table, key, old string }{
 // checkouts that older releases wrote.
 func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool, err error) {
 	args := Args{"before": millis(now.Add(-checkout.Retention)), "window": millis(now.Add(-checkout.KeyWindow)), "limit": int64(limit)}
-	args["lapsed"] = lapsed(now)
+	args = withLapses(args, now)
 	old, err := l.run(ctx, args, `SELECT id FROM cartd_ledger_checkouts WHERE created_at < @before AND coalesce(completed_at, 0) < @before
 		ORDER BY created_at LIMIT @limit`)
 	if err != nil {

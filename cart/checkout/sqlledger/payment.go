@@ -116,9 +116,14 @@ func (l *Ledger) TryPaymentReference(ctx context.Context, id checkout.ID, attemp
 
 // FailPayment implements [checkout.PaymentLedger].
 func (l *Ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (checkout.Head, error) {
+	return l.failPayment(ctx, id, attempt, isUndecided)
+}
+
+// failPayment fails an attempt if the SQL condition allowed is true.
+func (l *Ledger) failPayment(ctx context.Context, id checkout.ID, attempt int, allowed string) (checkout.Head, error) {
 	var t Transaction
 	t.add(Args{"id": id[:], "attempt": int64(attempt)}, lockCheckout,
-		updatePayment+"failed = started WHERE checkout = @id AND started = @attempt AND failed < started AND "+isUndecided,
+		updatePayment+"failed = started WHERE checkout = @id AND started = @attempt AND failed < started AND "+allowed,
 		releaseIfFailed)
 	t.addHoldRelease(id)
 	row, err := l.runAndGet(ctx, t, id)
@@ -127,7 +132,7 @@ func (l *Ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (
 
 // CancelUnlessPending implements [checkout.PaymentLedger].
 func (l *Ledger) CancelUnlessPending(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
-	return l.cancel(ctx, id, now, undecided+" AND NOT (expires_at >= @lapsed AND "+unfailed+")")
+	return l.cancel(ctx, id, now, undecided+" AND NOT ("+mayBePending+" AND "+unfailed+")")
 }
 
 // cartd_ledger_payments describes only a checkout's latest attempt. When the next one starts, that description moves to
@@ -186,9 +191,14 @@ const (
 	// hasReservation counts, because PostgreSQL would scan the table for EXISTS, expecting an early match.
 	hasReservation = "((SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = @id) > 0)"
 
+	// isUnlapsed is true for a row of cartd_ledger_reservations until its attempt expires, and mayBePending likewise for a row of
+	// cartd_ledger_checkouts.
+	isUnlapsed   = "(expires_at >= @lapsed OR (expires_at >= @slow_lapsed AND " + isForProcessing + "))"
+	mayBePending = "(expires_at >= @lapsed OR (expires_at >= @slow_lapsed AND " + isProcessing + "))"
+
 	// binding selects the reservations that are in force. The others wait for the purge: either the period for late
 	// payments has ended, or an older release has closed or deleted the checkout.
-	binding = `expires_at >= @lapsed AND
+	binding = isUnlapsed + ` AND
 		coalesce((SELECT state FROM cartd_ledger_checkouts WHERE id = cartd_ledger_reservations.checkout), '') IN ('open', 'expired')`
 
 	// holders yields the checkouts other than @id that have reserved any of @claims.
@@ -198,8 +208,13 @@ const (
 	selectHolder = "SELECT holder, (SELECT started FROM cartd_ledger_payments WHERE checkout = holder) FROM " + holders + " LIMIT 1"
 )
 
-// lapsed returns the expiry time before which a checkout's period for late payments has ended by now.
-func lapsed(now time.Time) int64 { return millis(now.Add(-checkout.LatePayment)) }
+// withLapses adds the expiry times before which attempts are no longer pending by now: @slow_lapsed for those whose payments have
+// been processing, and @lapsed for the others.
+func withLapses(args Args, now time.Time) Args {
+	args["lapsed"] = millis(now.Add(-checkout.LatePayment))
+	args["slow_lapsed"] = millis(now.Add(-watch.SlowPayment))
+	return args
+}
 
 // claims returns what an attempt to pay for s reserves: its carts and entries. A whole cart stands for its next sale
 // number, which can change when ledgers are merged. Entries have a prefix, so that none can equal a cart id.

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/engine/watch"
 )
 
 const (
@@ -76,6 +77,8 @@ func (r *Retained) addCheckout(row checkout.Row) {
 	switch {
 	case row.State == checkout.Completed:
 		recent = time.Since(row.CompletedAt) < r.lag+skew
+	case len(row.Watches) > 0:
+		recent = time.Since(row.ExpiresAt) < watch.SlowPayment+skew
 	case row.State == checkout.Cancelled, row.Attempts.Started > 0:
 		recent = time.Since(row.ExpiresAt) < checkout.LatePayment+skew
 	}

@@ -112,7 +112,7 @@ func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.
 
 // BeingPaid implements [checkout.Inspector].
 func (l *Ledger) BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
-	rows, err := l.run(ctx, Args{"carts": list(carts), "now": millis(now), "lapsed": lapsed(now)},
+	rows, err := l.run(ctx, withLapses(Args{"carts": list(carts), "now": millis(now)}, now),
 		`SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND `+unindexedState+` = 'open' AND expires_at > @now
 		UNION SELECT claim FROM cartd_ledger_reservations WHERE claim IN @carts AND `+binding)
 	return asIDs[rules.ID](rows), err

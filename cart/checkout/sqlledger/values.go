@@ -70,13 +70,13 @@ func millis(t time.Time) int64 {
 const (
 	headColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at"
 	rowColumns  = headColumns + ", (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + "), " +
-		itsAttempts + ", " + itsEarlierAttempts + ", " + itsWatches
+		itsAttempts + ", " + itsEarlierAttempts + ", " + itsWatches + ", " + isProcessing
 	itsAttempts = "(SELECT " + packedAttempts + " FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_checkouts.id)"
 	itsOffer    = " FROM cartd_ledger_offers WHERE cartd_ledger_offers.id = cartd_ledger_checkouts.id"
 	selectRows  = "SELECT " + rowColumns + " FROM cartd_ledger_checkouts "
 
 	// selectRow reads the offer once instead of twice. With one id, the plan of the join is two key lookups at any table size.
-	selectRow = "SELECT " + headColumns + ", goods, personal, " + itsAttempts + ", " + itsEarlierAttempts + ", " + itsWatches +
+	selectRow = "SELECT " + headColumns + ", goods, personal, " + itsAttempts + ", " + itsEarlierAttempts + ", " + itsWatches + ", " + isProcessing +
 		" FROM cartd_ledger_checkouts LEFT JOIN cartd_ledger_offers USING (id) WHERE id = @id"
 )
 
@@ -93,6 +93,7 @@ func asHead(r []any) checkout.Head {
 func asRow(r []any) checkout.Row {
 	head := asHead(r)
 	head.Attempts = asAttempts(r[10])
+	head.Processing = asBool(r[13])
 	return checkout.Row{
 		Head: head, Goods: as[[]byte](r[8]), Personal: withoutTrailer(as[[]byte](r[9])), EarlierAttempts: asEarlierAttempts(r[11]),
 		Watches: asWatches(r[12]),

@@ -26,14 +26,19 @@ const (
 	endWatch    = updateWatch + "due_at = NULL, fields_hash = '', refund_since = NULL, withheld = FALSE"
 
 	// These conditions are about a row of cartd_ledger_watches.
-	isOrphan = "(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_watches.checkout) = 0"
+	isOrphan   = "(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_watches.checkout) = 0"
+	owesRefund = "refund_since IS NOT NULL AND NOT withheld"
 	// hasSold is true for the attempt that completed its checkout.
 	hasSold = `((SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_watches.checkout AND state = 'completed') > 0 AND
 		(SELECT count(*) FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_watches.checkout AND
 			cartd_ledger_watches.attempt = CASE WHEN paid_by = 0 AND failed < started THEN started ELSE paid_by END) > 0)`
 
 	// packedWatch yields a watch as one line. A reference has no control characters.
-	packedWatch = "attempt || ' ' || started_at || ' ' || coalesce(due_at, 0) || ' ' || fields_hash || ' ' || reference"
+	packedWatch = "attempt || ' ' || started_at || ' ' || coalesce(due_at, 0) || ' ' || " + watchFlags +
+		" || ' ' || fields_hash || ' ' || reference"
+	// watchFlags has "o" if a refund is owed, "p" if the payment has been processing, and "r" if its refund is.
+	watchFlags = "CASE WHEN " + owesRefund + " THEN 'o' ELSE '' END || " +
+		"coalesce((SELECT CASE WHEN refunding THEN 'pr' ELSE 'p' END" + itsProcessing + "), '')"
 	// itsWatches yields the watches of a row of cartd_ledger_checkouts.
 	itsWatches = "(SELECT string_agg(" + packedWatch + ", '\n') " +
 		"FROM cartd_ledger_watches WHERE cartd_ledger_watches.checkout = cartd_ledger_checkouts.id)"
@@ -46,11 +51,15 @@ var hasWatchTable = dialect.Exists(watchesTable)
 
 // asWatch converts a value of packedWatch.
 func asWatch(packed string) watch.Watch {
-	var fields [5]string
+	var fields [6]string
 	copy(fields[:], strings.SplitN(packed, " ", len(fields)))
 	attempt, _ := strconv.Atoi(fields[0]) // the columns are integers
 	startedAt, _ := strconv.ParseInt(fields[1], 10, 64)
-	return watch.Watch{Attempt: attempt, StartedAt: asTime(startedAt), Live: fields[2] != "0", FieldsHash: fields[3], Reference: fields[4]}
+	flags := fields[3]
+	return watch.Watch{
+		Attempt: attempt, StartedAt: asTime(startedAt), Live: fields[2] != "0", FieldsHash: fields[4], Reference: fields[5],
+		RefundOwed: strings.Contains(flags, "o"), Processing: strings.Contains(flags, "p"), Refunding: strings.Contains(flags, "r"),
+	}
 }
 
 // asWatches converts a value of itsWatches.
@@ -142,64 +151,8 @@ func (l *Ledger) EndWatch(ctx context.Context, lease watch.Lease) (refunded bool
 	var t Transaction
 	// Without the lock, a concurrent erasure would keep the watch as live, and this transaction would keep it for its checkout.
 	t.add(args, lockCheckout)
-	closed := t.add(args, endWatch+unchanged+" AND refund_since IS NOT NULL AND NOT withheld RETURNING attempt")
+	closed := t.add(args, endWatch+unchanged+" AND "+owesRefund+" RETURNING attempt")
 	t.add(args, endWatch+unchanged, "DELETE FROM "+watchesTable+thisWatch+" AND due_at IS NULL AND "+isOrphan)
 	err := l.db.Run(ctx, t)
 	return err == nil && closed.yielded(), err
-}
-
-// RecordRefund durably records that the payment of an attempt has bought nothing. It reports false if the attempt has completed
-// its checkout after all. The first call restarts the watch, so that a check with an older reply cannot end it.
-//
-// The refund is withheld if the ledger may have lost the attempt's sale: it is missing data, was restored or had a loss
-// accepted since the attempt started, or lacks the attempt for another reason than an erasure. It is also withheld if a back end
-// completed the checkout without naming an attempt, because it may have seen this payment.
-func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ watch.Refund, owed bool, _ error) {
-	const (
-		predatesLoss = "EXISTS (SELECT 1 FROM cartd_ledger_searches WHERE through >= cartd_ledger_watches.started_at AND " +
-			"(region IN ('" + markAccepted + "', '" + markJoining + "') OR region LIKE '" + markRestored + "%'))"
-		soldByHand = "(" + isCompleted + " AND EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND paid_by = 0 AND failed = started))"
-		isUnknown  = "(" + isOrphan + " OR NOT EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND started >= @attempt))"
-		record     = "refund_since = coalesce(refund_since, @now), due_at = CASE WHEN refund_since IS NULL THEN @due ELSE due_at END, " +
-			"quiet_since = CASE WHEN refund_since IS NULL THEN @now ELSE quiet_since END"
-	)
-	expected, pending := l.expected.get()
-	if pending {
-		return watch.Refund{}, false, checkout.ErrIncomplete
-	}
-	args := watchArgs(id, attempt, now)
-	withheld := "(NOT (" + expected.intact(args) + ") OR " + predatesLoss + " OR " + soldByHand + " OR (" + isUnknown + " AND NOT erased))"
-	var t Transaction
-	recorded := t.add(args, lockCheckout,
-		updateWatch+record+", withheld = "+withheld+thisWatch+" AND NOT "+hasSold+" RETURNING "+refundColumns)
-	if err := l.db.Run(ctx, t); err != nil || !recorded.yielded() {
-		return watch.Refund{}, false, err
-	}
-	return asRefund(recorded.Rows[0]), true, nil
-}
-
-const refundColumns = "checkout, attempt, reference, refund_since, withheld"
-
-func asRefund(r []any) watch.Refund {
-	return watch.Refund{
-		Checkout: asID(r[0]), Attempt: int(as[int64](r[1])), Reference: as[string](r[2]), Since: asTime(r[3]), Withheld: asBool(r[4]),
-	}
-}
-
-// OpenRefunds returns the oldest refunds that are owed or withheld, up to limit.
-func (l *Ledger) OpenRefunds(ctx context.Context, limit int) (refunds []watch.Refund, _ error) {
-	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"limit": int64(limit)}, "SELECT "+refundColumns+
-		" FROM cartd_ledger_watches WHERE due_at IS NOT NULL AND refund_since IS NOT NULL ORDER BY refund_since LIMIT @limit")
-	for _, r := range rows {
-		refunds = append(refunds, asRefund(r))
-	}
-	return refunds, err
-}
-
-// countWatches is a subquery that yields a [watch.Stats].
-const countWatches = `(SELECT count(*), count(CASE WHEN NOT withheld THEN refund_since END), min(CASE WHEN NOT withheld THEN refund_since END),
-	count(CASE WHEN withheld THEN 1 END) FROM cartd_ledger_watches WHERE due_at IS NOT NULL) AS watches`
-
-func asWatchStats(r []any) watch.Stats {
-	return watch.Stats{Live: as[int64](r[0]), Refunds: as[int64](r[1]), OldestRefund: asTime(r[2]), Withheld: as[int64](r[3])}
 }

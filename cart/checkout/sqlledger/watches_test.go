@@ -280,7 +280,7 @@ func TestOpenRefunds(t *testing.T) {
 			s.Check(err)
 			s.Equal("open refunds", got, want[:limit])
 		}
-		s.Equal("statistics", s.watchStats(), watch.Stats{Live: 3, Refunds: 1, OldestRefund: owed.Sale.Now, Withheld: 1})
+		s.Equal("statistics", s.watchStats(), watch.Stats{Live: 3, Refunds: 1, OldestRefund: owed.Sale.Now, OldestUnaccepted: owed.Sale.Now, Withheld: 1})
 		s.Equal("closed refunds", s.endWatches(owed.Row.ExpiresAt), 1)
 		s.Equal("statistics at the end", s.watchStats(), watch.Stats{})
 	})

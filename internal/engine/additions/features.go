@@ -26,6 +26,7 @@ var features = map[string]string{
 	"email_index":       "fast search of checkouts by email",
 	"reference_indexes": "fast search of checkouts by payment reference",
 	"watches":           "payments through --payment-url",
+	"processing":        "the ledger's record of slow payments and refunds",
 }
 
 // Feature names what is unavailable without a.

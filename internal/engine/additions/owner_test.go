@@ -25,6 +25,7 @@ func notOwnedBy(role string) string {
 
 const dropLedgerTables = `DROP TABLE cartd_ledger_payments, cartd_ledger_reservations, cartd_ledger_attempts,
 	cartd_ledger_deferred_erasures, cartd_ledger_holds, cartd_ledger_hold_counters, cartd_ledger_customer_merges, cartd_ledger_watches,
+	cartd_ledger_processing,
 	cartd_ledger_additions;`
 
 func testAdditionsBelongToTheOwner(d database, server *pgtest.Server, name string) {

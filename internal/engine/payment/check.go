@@ -71,10 +71,14 @@ func (k *checker) pendingAttempt() *checkout.Payment {
 	return nil
 }
 
-// purpose says whether a check lets a pending payment continue.
-type purpose bool
+// purpose says what a check does with a pending payment.
+type purpose int
 
-const keep, replace purpose = false, true
+const (
+	keep    purpose = iota // it continues until the checkout expires
+	replace                // it gives way to another payment, even if it cannot be canceled, unless it has been processing
+	abandon                // it ends only if it can take no money
+)
 
 // check asks the endpoint about the payment of a watch, and acts on the reply. It reports whether the attempt had already
 // ended, and its payment holds no money.
@@ -104,8 +108,14 @@ func (k *checker) check(ctx context.Context, w watch.Watch, p purpose) (void boo
 		action = Status
 	}
 	reply, err := k.call(ctx, k.newCall(action, w))
+	if err != nil && pending && p == replace {
+		return false, k.failWithoutReply(ctx, w.Attempt, err)
+	}
 	if err != nil {
 		return false, err
+	}
+	if p == abandon && reply.State == Open {
+		return false, nil
 	}
 	if err := k.apply(ctx, w, action, reply); err != nil {
 		return false, err
@@ -124,13 +134,22 @@ func (k *checker) wasInterrupted(attempt int) bool {
 // apply brings the ledger in line with a reply.
 func (k *checker) apply(ctx context.Context, w watch.Watch, action Action, reply Reply) error {
 	givenUp := reply.State == Failed || (reply.State == Open && action == Cancel)
+	unrecorded := (k.isPending(w.Attempt) && !w.Processing) || (w.RefundOwed && !w.Refunding)
 	switch {
 	case reply.State == Paid:
 		return k.sell(ctx, w, reply.OrderID)
 	case givenUp && k.isPending(w.Attempt):
 		return k.fail(ctx, w.Attempt)
+	case reply.State == Processing && unrecorded:
+		return k.recordProcessing(ctx, w.Attempt, w.RefundOwed)
 	}
 	return nil
+}
+
+func (k *checker) recordProcessing(ctx context.Context, attempt int, refunding bool) error {
+	return k.callLedger(ctx, func(ctx context.Context) error {
+		return k.ledger.RecordProcessing(ctx, k.id, attempt, refunding, k.checkouts.Now())
+	})
 }
 
 func (k *checker) newCall(action Action, w watch.Watch) Call {
@@ -177,6 +196,18 @@ func (k *checker) fail(ctx context.Context, attempt int) error {
 	return nil
 }
 
+// failWithoutReply ends an attempt that the endpoint has failed to cancel, so that one provider's outage does not block the other
+// ways to pay. Its watch still sells or refunds the payment. If the attempt stays pending, failWithoutReply returns cause.
+func (k *checker) failWithoutReply(ctx context.Context, attempt int, cause error) error {
+	if err := k.checkouts.FailUnlessProcessing(ctx, k.checkout, attempt); err != nil {
+		return err
+	}
+	if k.isPending(attempt) {
+		return cause
+	}
+	return k.read(ctx) // another request may have started an attempt during the call
+}
+
 // sell completes the checkout with a payment that has taken money, or refunds the payment if that can never succeed.
 func (k *checker) sell(ctx context.Context, w watch.Watch, orderID string) error {
 	if k.attempt(w.Attempt) == nil {
@@ -189,7 +220,7 @@ func (k *checker) sell(ctx context.Context, w watch.Watch, orderID string) error
 	if rejection, ok := errors.AsType[*rules.Error](err); ok && rejection.Refund {
 		return k.refund(ctx, w)
 	}
-	if hasReason(err, checkout.Closed) {
+	if hasReason(err, checkout.Closed) || hasReason(err, checkout.PaymentInProgress) {
 		return nil // the rejection is not final yet, so a later check decides
 	}
 	return err

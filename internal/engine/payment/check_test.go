@@ -1,16 +1,11 @@
 package payment_test
 
 import (
-	"errors"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"cartd/cart/checkout"
-	ledgerdb "cartd/cart/checkout/sqlite"
-	"cartd/cart/sqlite"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/payment"
 	"cartd/internal/engine/watch"
@@ -146,7 +141,6 @@ func TestLatePaymentIsRefunded(t *testing.T) {
 		"another is being paid":    func(w *world, _ *node, o order) { w.backEndPays(w.rivalOf(o)) },
 		"sold out":                 func(w *world, _ *node, _ order) { w.backEndPays(w.newOrder(mugs(1))) },
 		"erased":                   func(w *world, _ *node, o order) { w.eraseCart(o.basket) },
-		"too late":                 func(w *world, _ *node, _ order) { w.skip(checkout.LatePayment + time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inShop(t, func(w *world, n *node) {
@@ -192,17 +186,6 @@ func TestLatePaymentWaitsForABackEnd(t *testing.T) {
 	})
 }
 
-func TestRefundWaitsUntilTheRejectionIsFinal(t *testing.T) {
-	inShop(t, func(w *world, n *node) {
-		o := n.startPaying(card)
-		w.atProvider(o, 1, payOnPage)
-		w.skip(w.ttl + checkout.LatePayment + time.Minute)
-		w.wantCalls("1s cancel 1")
-		w.skip(watch.MaxInterval)
-		w.wantCalls("2s cancel 1", "2s refund 1")
-	})
-}
-
 func TestRefundIsRetried(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o := n.startPaying(card)
@@ -210,7 +193,8 @@ func TestRefundIsRetried(t *testing.T) {
 		w.staffCancels(o)
 		w.setRoute("refund", trip{dropped: true})
 		w.until(50 * time.Second)
-		w.equal("watches", w.watches(), watch.Stats{Live: 1, Refunds: 1, OldestRefund: w.began.Add(15 * time.Second).UTC()})
+		since := w.began.Add(15 * time.Second).UTC()
+		w.equal("watches", w.watches(), watch.Stats{Live: 1, Refunds: 1, OldestRefund: since, OldestUnaccepted: since})
 		w.equal("statistics", n.Stats(), payment.Stats{RefundsFailed: 3})
 		w.takeSteps()
 		w.setRoute("refund", trip{lost: true})
@@ -236,9 +220,7 @@ func TestRefundThatTheEndpointForgets(t *testing.T) {
 
 // loseCheckout deletes a checkout without an erasure.
 func (w *world) loseCheckout(o order) {
-	db := must(sqlite.OpenSidecar(filepath.Join(w.dir, ledgerdb.FileName)))
-	_, err := db.ExecContext(w.t.Context(), "DELETE FROM cartd_ledger_checkouts WHERE id = ?", o.id[:])
-	must(0, errors.Join(err, db.Close()))
+	w.execute("DELETE FROM cartd_ledger_checkouts WHERE id = ?", o.id[:])
 }
 
 func TestRefundIsWithheld(t *testing.T) {

@@ -8,12 +8,13 @@
 //
 // # Invariants
 //
-// Every payment that took money buys exactly one order or is refunded, because:
+// Every payment that took money buys exactly one order, is refunded or is reported to staff, because:
 //
 //   - A payment is created once, and its page is shown only after its reference is stored.
-//   - A pending attempt with a reference fails only after a reply, and completes its checkout only after the reply "paid".
-//   - A payment is refunded only if the ledger has rejected its sale for good. If it may have paid for an order all the
-//     same, as after a restore, the refund is withheld and reported to staff instead.
+//   - A pending attempt with a reference completes its checkout only after the reply "paid". It fails only after a reply, or if
+//     the shopper replaces a payment that has never been processing.
+//   - A payment is refunded only if the ledger has rejected its sale for good, and never for its age. If it may have paid for an
+//     order all the same, as after a restore, the refund is withheld and reported to staff instead.
 //   - A watch ends only if its attempt completed the checkout, or if the payment holds no money after a quiet period.
 //
 // # The quiet period

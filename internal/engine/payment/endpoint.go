@@ -49,7 +49,7 @@ type State string
 // The states of a payment.
 const (
 	Open       State = "open"       // the shopper can still pay
-	Processing State = "processing" // the provider will decide soon
+	Processing State = "processing" // the provider has not decided yet, which can take days
 	Paid       State = "paid"       // the shop accepts the order
 	Failed     State = "failed"     // it holds no money: refused, declined, canceled, expired or refunded
 )

@@ -156,6 +156,18 @@ func (l remoteLedger) FailPayment(ctx context.Context, id checkout.ID, attempt i
 	})
 }
 
+func (l remoteLedger) FailUnlessProcessing(ctx context.Context, id checkout.ID, attempt int) (checkout.Head, error) {
+	return send(ctx, l.n, step{name: "FailUnlessProcessing", id: id, attempt: attempt}, func(ctx context.Context) (checkout.Head, error) {
+		return l.Ledger.FailUnlessProcessing(ctx, id, attempt)
+	})
+}
+
+func (l remoteLedger) RecordProcessing(ctx context.Context, id checkout.ID, attempt int, refunding bool, now time.Time) error {
+	return l.do(ctx, step{name: "RecordProcessing", id: id, attempt: attempt}, func(ctx context.Context) error {
+		return l.Ledger.RecordProcessing(ctx, id, attempt, refunding, now)
+	})
+}
+
 func (l remoteLedger) CancelUnlessPending(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
 	return send(ctx, l.n, step{name: "CancelUnlessPending", id: id}, func(ctx context.Context) (checkout.Head, error) {
 		return l.Ledger.CancelUnlessPending(ctx, id, now)

@@ -38,6 +38,10 @@ type charge struct {
 	captured bool // it has taken money
 	refunded bool
 	givenUp  bool // a reply has allowed the node to fail the attempt
+
+	broken         bool // every call for it fails
+	slowRefund     bool // a refund leaves it processing
+	saidProcessing bool
 }
 
 func (c *charge) capture() { c.state, c.captured = payment.Paid, true }
@@ -63,10 +67,15 @@ func (p *provider) handle(call payment.Call) (payment.Reply, error) {
 	if c == nil || call.Reference != id.reference() || call.IdempotencyKey != id.key() {
 		panic(fmt.Sprintf("a call for an unknown payment: %+v", call))
 	}
+	if c.broken {
+		return payment.Reply{}, errNetwork
+	}
 	reply := payment.Reply{State: c.act(call.Action), Reference: call.Reference}
 	switch {
 	case reply.State == payment.Paid:
 		reply.OrderID = fmt.Sprint("order-", call.Attempt)
+	case reply.State == payment.Processing:
+		c.saidProcessing = true
 	case reply.State == payment.Failed:
 		reply.Message, c.givenUp = "Declined.", true
 	case reply.State == payment.Open && call.Action == payment.Cancel:
@@ -102,6 +111,8 @@ func (c *charge) act(action payment.Action) payment.State {
 		return payment.Failed
 	case cancelsPage && c.method != transfer:
 		c.state = payment.Failed
+	case action == payment.Refund && c.state == payment.Paid && c.slowRefund:
+		c.state = payment.Processing
 	case action == payment.Refund && c.state == payment.Paid:
 		c.state, c.refunded = payment.Failed, true
 	}
@@ -137,6 +148,10 @@ func (p *provider) get(id attemptID) charge {
 }
 
 // The following functions are changes for [provider.update].
+
+func breakDown(c *charge) { c.broken = true }
+
+func repair(c *charge) { c.broken = false }
 
 func payOnPage(c *charge) {
 	switch {

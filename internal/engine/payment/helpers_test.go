@@ -26,7 +26,10 @@ func describe(r payment.Result, err error) string {
 	return strings.TrimSpace(string(r.Outcome) + " " + page + r.Message)
 }
 
-const unavailable = string(checkout.Unavailable)
+const (
+	unavailable = string(checkout.Unavailable)
+	day         = 24 * time.Hour
+)
 
 func (w *world) equal(what string, got, want any) {
 	w.t.Helper()
@@ -43,6 +46,13 @@ func (n *node) pay(o order, method, want string) {
 func (n *node) settle(o order, want string) {
 	n.w.t.Helper()
 	n.w.equal("settle", describe(n.Settle(n.w.t.Context(), o.id, o.shopper)), want)
+}
+
+// cancel sends the shopper's cancellation. want is the reason of its error, if any.
+func (n *node) cancel(o order, want string) {
+	n.w.t.Helper()
+	_, err := n.Cancel(n.w.t.Context(), o.id, o.shopper)
+	n.w.equal("cancel", describe(payment.Result{}, err), want)
 }
 
 // nudge passes on a provider's notification.

@@ -257,6 +257,10 @@ func (m *model) shop(r *rand.Rand, b basket) {
 		if result.URL != "" {
 			m.visitPage(r, o, result)
 		}
+		if r.IntN(12) == 0 {
+			pause(r, 20*time.Second)
+			_, _ = m.anyNode(r).Cancel(m.t.Context(), o.id, o.shopper) // the audit checks its effects
+		}
 	}
 }
 
@@ -292,12 +296,16 @@ func (m *model) visitPage(r *rand.Rand, o order, result payment.Result) {
 		pause(r, 40*time.Second)
 		change := pick(r, payOnPage, payOnPage, payOnPage, payOnPage, decline, process, func(*charge) {})
 		m.atProvider(id, change)
+		if r.IntN(6) == 0 {
+			m.atProvider(id, breakDown)
+		}
 		for range r.IntN(3) {
 			pause(r, 3*time.Second)
 			settled, err := m.anyNode(r).Settle(m.t.Context(), o.id, o.shopper)
 			m.record(o, settled, err)
 		}
 		pause(r, modelTTL)
+		m.atProvider(id, repair)
 		m.atProvider(id, pick(r, succeed, move(payment.Processing, payment.Failed)))
 		if r.IntN(8) == 0 {
 			m.atProvider(id, succeedLater)

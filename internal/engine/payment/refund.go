@@ -1,6 +1,7 @@
 package payment
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -36,10 +37,16 @@ func (k *checker) refund(ctx context.Context, w watch.Watch) error {
 	if err := k.awaitSlot(ctx); err != nil {
 		return err
 	}
-	if _, err := k.call(ctx, k.newCall(Refund, w)); err != nil {
+	reply, err := k.call(ctx, k.newCall(Refund, w))
+	if err != nil {
 		k.refundsFailed.Add(1)
 		log.Warn("cannot refund a payment that bought nothing; retrying", "error", err)
-		return err
 	}
-	return nil
+	if reply.State == Failed {
+		return nil // it is refunded, and a later check ends the watch
+	}
+	if refunding := reply.State == Processing; refunding != r.Processing {
+		err = cmp.Or(err, k.recordProcessing(ctx, w.Attempt, refunding))
+	}
+	return err
 }

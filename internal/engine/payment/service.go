@@ -22,6 +22,7 @@ type Ledger interface {
 	LeaseWatches(ctx context.Context, now time.Time, limit int) ([]watch.Lease, error)
 	RestartWatches(ctx context.Context, id checkout.ID, attempts []int, now time.Time) error
 	EndWatch(ctx context.Context, lease watch.Lease) (refunded bool, _ error)
+	RecordProcessing(ctx context.Context, id checkout.ID, attempt int, refunding bool, now time.Time) error
 	RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ watch.Refund, owed bool, _ error)
 }
 

@@ -59,9 +59,22 @@ func (k *checker) resume(ctx context.Context) error {
 
 // settle continues after an error, so that trouble with an earlier payment does not keep the latest from completing the checkout.
 func (k *checker) settle(ctx context.Context) (Result, error) {
+	earlier := ctx
+	if k.shopper || k.pendingAttempt() != nil { // a provider that hangs must leave time for the latest attempt
+		var cancel context.CancelFunc
+		earlier, cancel = context.WithTimeout(ctx, CallTimeout)
+		defer cancel()
+	}
 	var failure error
 	for _, w := range k.checkout.Watches {
-		if k.needsCall(w) || k.isPending(w.Attempt) {
+		switch {
+		case !k.needsCall(w) && !k.isPending(w.Attempt):
+		case w.Attempt < k.checkout.Attempts.Started:
+			_, err := k.check(earlier, w, keep)
+			if !k.shopper { // a shopper has replaced this payment, perhaps because its provider is down
+				failure = cmp.Or(failure, err)
+			}
+		default:
 			_, err := k.check(ctx, w, keep)
 			failure = cmp.Or(failure, err)
 		}

@@ -15,6 +15,12 @@ const (
 	MaxInterval = 10 * time.Minute
 )
 
+// SlowPayment is how long after its checkout's expiry an attempt stays pending if its payment has been processing.
+const SlowPayment = 30 * 24 * time.Hour
+
+// ErrRefundOwed is returned by a ledger for a sale whose payment the nodes have begun to refund.
+var ErrRefundOwed = errors.New("the payment is being refunded")
+
 // ErrNoTable is returned by a ledger that is not set up to store watches.
 var ErrNoTable = errors.New("the ledger has no table for watches")
 
@@ -24,6 +30,11 @@ type Watch struct {
 	StartedAt time.Time `json:"started_at"`
 	Reference string    `json:"reference"` // empty until the endpoint has created the payment
 	Live      bool      `json:"live"`      // checks are scheduled
+
+	Processing bool `json:"processing,omitempty"` // the endpoint has answered "processing" at least once
+	RefundOwed bool `json:"-"`                    // the nodes are refunding the payment
+	Refunding  bool `json:"-"`                    // the provider is processing that refund
+
 	// FieldsHash identifies the shopper's form fields. It is personal data, so neither a sales file nor a join copies it.
 	FieldsHash string `json:"-"`
 }
@@ -46,6 +57,8 @@ type Refund struct {
 	Since     time.Time // when a node first found the payment
 	// Withheld means that no node refunds the payment, because it may have paid for an order that the ledger does not show.
 	Withheld bool
+	// Processing means that the provider has accepted the refund, and has not finished it.
+	Processing bool
 }
 
 // Stats counts a ledger's watches.
@@ -54,6 +67,9 @@ type Stats struct {
 	Refunds      int64     // refunds that the nodes owe
 	OldestRefund time.Time // when the oldest of them was found
 	Withheld     int64     // refunds that are left to staff
+
+	ProcessingRefunds int64     // owed refunds that the provider has accepted
+	OldestUnaccepted  time.Time // when the oldest of the other owed refunds was found
 }
 
 // IdempotencyKey returns the idempotency key of any payment attempt. Providers remember it, so its form must never change.
