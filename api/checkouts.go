@@ -123,7 +123,6 @@ func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID 
 func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
 	cancel := s.checkouts.Cancel
 	if s.payments != nil {
-		allowForPayment(w)
 		cancel = s.payments.Cancel
 	}
 	s.serveCheckout(w, r, checkoutID, cancel)

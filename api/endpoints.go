@@ -123,7 +123,7 @@ var endpoints = []endpoint{
 		method: "POST", pattern: completeRoute, audience: storefront, waitsFor: theLedger, body: jsonBody,
 		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
 	},
-	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger | thePayments, since: rules.WireCustomers},
+	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers},
 	{
 		method: "POST", pattern: payRoute, handle: (*Server).payCheckout, audience: cartHolders,
 		waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Payments,

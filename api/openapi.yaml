@@ -1141,7 +1141,7 @@ paths:
         the customer cart into which that cart was merged. The request has no body.
 
         While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
-        shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+        shop's payment endpoint confirms within 3 seconds that it has canceled the payment. A `storefront` key can
         always cancel the checkout, which ends the attempt.
       parameters:
         - $ref: '#/components/parameters/RequestID'

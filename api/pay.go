@@ -145,14 +145,10 @@ func (s *Server) performPayment(w http.ResponseWriter, r *http.Request, act paym
 	case s.payments == nil:
 		return payment.Result{}, errNoPaymentEndpoint
 	}
-	allowForPayment(w)
+	// A slow upload may have used up part of the server's write timeout. If this call fails, that timeout stays.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(payment.RequestTimeout + paymentWriteTime))
 	id, _ := checkout.ParseID(chi.URLParam(r, "checkout_id")) // a malformed ID becomes zero and is handled like an unknown ID
 	return act(r.Context(), id, callerOf(w))
-}
-
-// allowForPayment extends the server's write timeout, of which a slow upload may have used up a part. If that fails, the timeout stays.
-func allowForPayment(w http.ResponseWriter) {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(payment.RequestTimeout + paymentWriteTime))
 }
 
 // payFields parses the optional CheckoutPay body.

@@ -2069,7 +2069,7 @@ type ClientInterface interface {
 	// the customer cart into which that cart was merged. The request has no body.
 	//
 	// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
-	// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+	// shop's payment endpoint confirms within 3 seconds that it has canceled the payment. A `storefront` key can
 	// always cancel the checkout, which ends the attempt.
 	//
 	// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
@@ -2791,7 +2791,7 @@ func (c *Client) GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEdit
 // the customer cart into which that cart was merged. The request has no body.
 //
 // While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
-// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+// shop's payment endpoint confirms within 3 seconds that it has canceled the payment. A `storefront` key can
 // always cancel the checkout, which ends the attempt.
 //
 // Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
@@ -4678,7 +4678,7 @@ type ClientWithResponsesInterface interface {
 	// the customer cart into which that cart was merged. The request has no body.
 	//
 	// While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
-	// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+	// shop's payment endpoint confirms within 3 seconds that it has canceled the payment. A `storefront` key can
 	// always cancel the checkout, which ends the attempt.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -5932,7 +5932,7 @@ func (c *ClientWithResponses) GetCheckoutWithResponse(ctx context.Context, check
 // the customer cart into which that cart was merged. The request has no body.
 //
 // While a payment attempt is pending, a shopper gets 409 `payment-pending`, unless `pay` started the attempt and the
-// shop's payment endpoint confirms that it has canceled the payment. That can take 25 seconds. A `storefront` key can
+// shop's payment endpoint confirms within 3 seconds that it has canceled the payment. A `storefront` key can
 // always cancel the checkout, which ends the attempt.
 //
 // Returns a wrapper object for the known response body format(s).

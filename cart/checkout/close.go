@@ -130,10 +130,11 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt
 // payment would be refunded, although this ledger may be an old copy of one that has the sale.
 func (c *Checkout) checkAge(attempt int, now time.Time) error {
 	_, managed := c.Watch(attempt)
+	pending := c.Pending(now)
+	// Erasures wait only for pending attempts, and may since have removed what the order needs.
+	deliverable := !c.optionsErased && (pending || !c.erased)
 	switch {
-	case managed && !c.optionsErased:
-		return nil
-	case attempt == 0 && c.Pending(now):
+	case managed && deliverable, attempt == 0 && pending:
 		return nil
 	case c.tooLate(now.Add(-refundMargin)):
 		return errFarTooLate

@@ -15,7 +15,7 @@
 //     the payment.
 //   - [Service.Complete] records the sale after the payment, and then removes the sold units from the cart.
 //   - [Service.Cancel] closes a checkout that will not be paid. An open checkout also expires after [Options.TTL], but
-//     can still be completed for [LatePayment]. Neither canceling nor expiry changes the cart.
+//     can still be completed for [LatePayment], and later by a managed attempt. Neither canceling nor expiry changes the cart.
 //
 // # Competing sales
 //

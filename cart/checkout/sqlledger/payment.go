@@ -201,9 +201,13 @@ const (
 	binding = isUnlapsed + ` AND
 		coalesce((SELECT state FROM cartd_ledger_checkouts WHERE id = cartd_ledger_reservations.checkout), '') IN ('open', 'expired')`
 
+	// outranks is false for a slow payment's reservation if the checkout @id has one too. Otherwise two of them would block each other
+	// after ledgers were merged.
+	outranks = "(expires_at >= @lapsed OR (SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = @id AND " + isUnlapsed + ") = 0)"
+
 	// holders yields the checkouts other than @id that have reserved any of @claims.
 	holders = `(SELECT (SELECT checkout FROM cartd_ledger_reservations WHERE claim = value AND checkout <> @id AND ` +
-		binding + ` LIMIT 1) AS holder
+		binding + " AND " + outranks + ` LIMIT 1) AS holder
 		FROM @claims) AS holders WHERE holder IS NOT NULL`
 	selectHolder = "SELECT holder, (SELECT started FROM cartd_ledger_payments WHERE checkout = holder) FROM " + holders + " LIMIT 1"
 )

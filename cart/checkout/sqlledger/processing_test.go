@@ -88,3 +88,16 @@ func TestRefundThatWasDueInTimeStaysOwed(t *testing.T) {
 		s.Equal("later", s.refund(o, 1), "owed")
 	})
 }
+
+func TestDebitsOfMergedLedgersDoNotBlockEachOther(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, other func(*testing.T) shop) {
+		s, second := open(t), other(t)
+		o := s.oldDebit()
+		rival := second.watched(earlier(o.Rival(), tenDays))
+		second.Check(second.l.RecordProcessing(t.Context(), rival.Row.ID, 1, false, rival.Sale.Now))
+		_, err := s.l.Join(t.Context(), second.l)
+		s.Check(err)
+		head, _ := s.Sell(o)
+		s.Equal("state", head.State, checkout.Completed)
+	})
+}

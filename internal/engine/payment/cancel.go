@@ -3,10 +3,15 @@ package payment
 import (
 	"context"
 	"errors"
+	"time"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
 )
+
+// abandonTimeout is short, because clients give a cancellation as little as 4 s. If the endpoint cancels the payment later, the next
+// check ends its attempt.
+const abandonTimeout = 3 * time.Second
 
 // Cancel is like [checkout.Service.Cancel], but also lets a shopper give up a pending payment that a node started. The error
 // remains a [checkout.PaymentPendingError] unless the endpoint confirms that the payment has ended.
@@ -26,6 +31,8 @@ func (s *Service) Cancel(ctx context.Context, id checkout.ID, a cart.Access) (*c
 
 // abandon asks the endpoint to cancel the payment of an attempt, and reports whether the attempt has ended.
 func (s *Service) abandon(ctx context.Context, pending *checkout.PaymentPendingError, a cart.Access) bool {
+	ctx, cancel := context.WithTimeout(ctx, abandonTimeout)
+	defer cancel()
 	k, err := s.newChecker(ctx, pending.Checkout, a)
 	if err != nil {
 		return false

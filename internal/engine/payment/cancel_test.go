@@ -105,3 +105,41 @@ func TestHangingProviderDoesNotHideTheNextPayment(t *testing.T) {
 		n.settle(o, "completed")
 	})
 }
+
+func TestUnreadablePaymentStaysUnlessItIsReplaced(t *testing.T) {
+	for name, prepare := range map[string]func(*world){
+		"expired":  func(w *world) { w.skip(w.ttl) },
+		"restored": func(w *world) { w.execute("UPDATE cartd_ledger_watches SET fields_hash = ''") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inShop(t, func(w *world, n *node) {
+				o := n.startPaying(card)
+				w.atProvider(o, 1, breakDown)
+				prepare(w)
+				n.pay(o, invoice, unavailable)
+				w.equal("mugs", w.mugsTaken(), hold.Usage{Pending: 1})
+			})
+		})
+	}
+}
+
+func TestShopperWhoHasPaidIsNotSentToPayAgain(t *testing.T) {
+	inShop(t, func(w *world, n *node) {
+		o := n.startPaying(transfer)
+		n.pay(o, card, "action-required 2")
+		w.atProvider(o, 1, payOnPage)
+		w.setRoute("Sell", trip{dropped: true})
+		n.settle(o, unavailable)
+	})
+}
+
+func TestShopperGivesUpAtASlowProvider(t *testing.T) {
+	inShop(t, func(w *world, n *node) {
+		o := n.startPaying(card)
+		w.setRoute("cancel", trip{request: 8 * time.Second})
+		n.cancel(o, "payment-pending")
+		w.equal("the wait", time.Since(w.began), 3*time.Second)
+		w.until(20 * time.Second)
+		n.cancel(o, "")
+	})
+}

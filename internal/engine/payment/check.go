@@ -108,7 +108,9 @@ func (k *checker) check(ctx context.Context, w watch.Watch, p purpose) (void boo
 		action = Status
 	}
 	reply, err := k.call(ctx, k.newCall(action, w))
-	if err != nil && pending && p == replace {
+	// A restored watch has no hash, so the shopper may only be repeating a request.
+	givesWay := pending && p == replace && w.FieldsHash != ""
+	if err != nil && givesWay {
 		return false, k.failWithoutReply(ctx, w.Attempt, err)
 	}
 	if err != nil {

@@ -114,7 +114,7 @@ func (p *payer) checkPending(ctx context.Context, attempt int) error {
 		return &checkout.PaymentPendingError{Checkout: p.id, Attempt: attempt}
 	}
 	purpose := keep
-	if w.FieldsHash != p.fieldsHash {
+	if w.FieldsHash != p.fieldsHash && p.checkout.State == checkout.Open {
 		purpose = replace
 		if err := p.checkLimits(p.checkout.Attempts.Started + 1); err != nil { // do not cancel a payment that cannot be replaced
 			return err

@@ -71,7 +71,8 @@ func (k *checker) settle(ctx context.Context) (Result, error) {
 		case !k.needsCall(w) && !k.isPending(w.Attempt):
 		case w.Attempt < k.checkout.Attempts.Started:
 			_, err := k.check(earlier, w, keep)
-			if !k.shopper { // a shopper has replaced this payment, perhaps because its provider is down
+			// A shopper has replaced this payment, perhaps because its provider is down.
+			if !k.shopper || k.replies[w.Attempt].State == Paid {
 				failure = cmp.Or(failure, err)
 			}
 		default:

@@ -49,6 +49,7 @@ func TestPaymentAfterItsAttemptHasExpired(t *testing.T) {
 	}{
 		"nothing competes": {func(*world, order) {}, "completed", 0},
 		"purged":           {func(w *world, _ order) { w.purge() }, "completed", 0},
+		"erased":           {func(w *world, o order) { must(w.staff.EraseCheckout(w.t.Context(), o.id, false)) }, "closed", 1},
 		"sold out": {func(w *world, _ order) {
 			w.purge()
 			w.backEndPays(w.newOrder(mugs(1)))
