@@ -19,6 +19,9 @@ const (
 	maxIDs      = 100
 )
 
+var noResults = warning("no_results", "No title or SKU contains every word as it is spelled, including plurals, accents and punctuation. "+
+	"Try fewer or shorter words, or an empty query to list all products.")
+
 // catalogRequest is the body of any catalog operation.
 type catalogRequest struct {
 	Query      string         `json:"query"`
@@ -33,10 +36,13 @@ type catalogRequest struct {
 }
 
 // response returns the start of the response to q.
-func (q *catalogRequest) response(call *Call) object {
+func (q *catalogRequest) response(call *Call, messages ...message) object {
 	response := object{"ucp": envelopeOf(call)}
 	if len(q.Filters) > 0 {
-		response["messages"] = []message{warning("filters_ignored", "This shop does not support filters, so they were not applied.")}
+		messages = append(messages, warning("filters_ignored", "This shop does not support filters, so they were not applied."))
+	}
+	if len(messages) > 0 {
+		response["messages"] = messages
 	}
 	return response
 }
@@ -65,7 +71,12 @@ func (s *Service) search(ctx context.Context, call *Call) (any, error) {
 	if more >= 0 {
 		pagination["cursor"] = strconv.Itoa(more)
 	}
-	response := q.response(call)
+	var hints []message
+	matchesNothing := len(skus) == 0 && from == 0 && more < 0
+	if matchesNothing && q.Query != "" {
+		hints = append(hints, noResults)
+	}
+	response := q.response(call, hints...)
 	response["products"] = s.products(ctx, catalog, currency, skus, nil)
 	response["pagination"] = pagination
 	return response, nil

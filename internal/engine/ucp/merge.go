@@ -17,12 +17,15 @@ type cartRequest struct {
 	Context requestContext  `json:"context"`
 }
 
+// requestedLine is a line of a request. parseCart clears units that count items, so the line has the same digest in all releases.
 type requestedLine struct {
 	ID   string `json:"id"`
 	Item struct {
-		SKU string `json:"id"`
+		SKU  string `json:"id"`
+		Unit any    `json:"quantity_unit,omitempty"`
 	} `json:"item"`
-	Quantity float64 `json:"quantity"` // JSON schemas count 2.0 as an integer
+	Quantity float64 `json:"quantity"`                // JSON schemas count 2.0 as an integer
+	Unit     any     `json:"quantity_unit,omitempty"` // misplaced, but it must not be ignored
 }
 
 // maxQuantity is the largest quantity that UCP allows. The sum of MaxLines of them fits into an int64.
@@ -41,6 +44,7 @@ func parseCart(body []byte) (q cartRequest, _ error) {
 	for i := range q.Lines {
 		l := &q.Lines[i]
 		l.Item.SKU = rules.CanonicalSKU(l.Item.SKU)
+		l.Item.Unit, l.Unit = measure(l.Item.Unit), measure(l.Unit)
 		if violation := rules.IdentifierViolation(l.Item.SKU, rules.MaxSKU); violation != "" {
 			return q, invalid("the field line_items[%d].item.id %s", i, violation)
 		}
@@ -57,6 +61,14 @@ type target struct {
 	sku          string   // empty if the cart has dropped the line
 	seen, wanted int64    // 0 if the view or the request does not have the line
 	rejection    *message // set if the cart has rejected the change
+}
+
+// request adds a requested line to t.
+func (t *target) request(l requestedLine) {
+	t.wanted += int64(l.Quantity)
+	if l.Item.Unit != nil || l.Unit != nil {
+		t.rejection = new(lineError(quantityUnavailable, t.sku, "the shop sells only whole items; send their number, without quantity_unit"))
+	}
 }
 
 // match returns the lines of the view with their requested quantities, followed by the new lines. A requested line matches a line
@@ -86,7 +98,7 @@ func match(s *rules.State, v view, requested []requestedLine) []target {
 		rest = slices.DeleteFunc(rest, func(l requestedLine) bool {
 			for i := range v.lines {
 				if matches(i, l) {
-					targets[i].wanted += int64(l.Quantity)
+					targets[i].request(l)
 					return true
 				}
 			}
@@ -101,7 +113,7 @@ func match(s *rules.State, v view, requested []requestedLine) []target {
 			targets = append(targets, target{id: id})
 		}
 		targets[i].sku = l.Item.SKU
-		targets[i].wanted += int64(l.Quantity)
+		targets[i].request(l)
 	}
 	return targets
 }
@@ -162,7 +174,7 @@ func (c *change) merge(ctx context.Context, requested []requestedLine) ([]target
 	for _, raises := range []bool{false, true} { // reductions come first, because they can make a raise fit the limits
 		for i := range targets {
 			t := &targets[i]
-			if t.wanted == t.seen || (t.wanted > t.seen) != raises {
+			if t.rejection != nil || t.wanted == t.seen || (t.wanted > t.seen) != raises {
 				continue
 			}
 			command := t.command(sold[t.id])

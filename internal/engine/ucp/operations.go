@@ -28,6 +28,7 @@ type Operation struct {
 	argument          string // the tool's argument that is the REST body, if any
 	fields            object // the JSON schemas of that argument's own fields
 	required          []string
+	readOnly          bool // it changes no lines and ends no access
 	run               func(*Service, context.Context, *Call) (any, error)
 }
 
@@ -43,7 +44,7 @@ var (
 	}
 	GetCart = &Operation{
 		Method: http.MethodGet, Path: CartPath, capability: cartCapability, run: (*Service).get,
-		tool: "get_cart", description: "Get a cart, including the shopper's changes.",
+		tool: "get_cart", readOnly: true, description: "Get a cart, including the shopper's changes.",
 	}
 	UpdateCart = &Operation{
 		Method: http.MethodPut, Path: CartPath, capability: cartCapability, run: (*Service).update,
@@ -57,17 +58,17 @@ var (
 	}
 	SearchCatalog = &Operation{
 		Method: http.MethodPost, Path: "/catalog/search", capability: searchCapability, run: (*Service).search,
-		tool: "search_catalog", argument: "catalog", fields: searchFields,
-		description: "Find the products whose title or SKU contains every word of a query.",
+		tool: "search_catalog", readOnly: true, argument: "catalog", fields: searchFields,
+		description: "Find the products whose title or SKU contains every word of a query. An empty query lists all products.",
 	}
 	LookupCatalog = &Operation{
 		Method: http.MethodPost, Path: "/catalog/lookup", capability: lookupCapability, run: (*Service).lookup,
-		tool: "lookup_catalog", argument: "catalog", fields: lookupFields, required: []string{"ids"},
+		tool: "lookup_catalog", readOnly: true, argument: "catalog", fields: lookupFields, required: []string{"ids"},
 		description: "Get several products by their ids.",
 	}
 	GetProduct = &Operation{
 		Method: http.MethodPost, Path: "/catalog/product", capability: lookupCapability, run: (*Service).product,
-		tool: "get_product", argument: "catalog", fields: productFields, required: []string{"id"},
+		tool: "get_product", readOnly: true, argument: "catalog", fields: productFields, required: []string{"id"},
 		description: "Get one product by its id.",
 	}
 )

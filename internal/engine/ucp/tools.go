@@ -11,8 +11,11 @@ var (
 	text      = object{"type": "string"}
 	anyObject = object{"type": "object"}
 
+	profileSchema = described(text, "The URL of the agent's UCP profile. It is not fetched. If you have none, send https://agent.example/profile.")
+	unitSchema    = described(anyObject, "Leave it out. The shop sells whole items, and rejects a weight, length or volume.")
+
 	metaSchema = objectOf(object{
-		"ucp-agent":       objectOf(object{"profile": described(text, "The URL of the agent's UCP profile. It is not fetched.")}, "profile"),
+		"ucp-agent":       objectOf(object{"profile": profileSchema}, "profile"),
 		"idempotency-key": described(text, "A unique key, such as a UUID, that makes a retry safe."),
 	}, "ucp-agent")
 
@@ -24,8 +27,8 @@ var (
 
 	lineSchema = objectOf(object{
 		"id":        described(text, "The line's id in an earlier response, if it has one."),
-		"item":      objectOf(object{"id": described(text, "The product's id, which is its SKU."), "quantity_unit": anyObject}, "id"),
-		"quantity":  object{"type": "integer", "minimum": 1},
+		"item":      objectOf(object{"id": described(text, "The product's id, which is its SKU."), "quantity_unit": unitSchema}, "id"),
+		"quantity":  object{"type": "integer", "minimum": 1, "description": "The number of items: 1 for one pack of 250 g."},
 		"parent_id": text,
 	}, "item", "quantity")
 	cartFields = object{
@@ -42,6 +45,9 @@ var (
 	lookupFields  = object{"ids": object{"type": "array", "items": text, "minItems": 1, "maxItems": maxIDs}, "filters": filtersSchema}
 	productFields = object{"id": text, "selected": listOf(anyObject), "preferences": listOf(text), "filters": filtersSchema}
 )
+
+// aboutAmounts ends each tool's description, because an assistant may see only one tool.
+const aboutAmounts = "Amounts are in minor units of their currency: 1400 means 14.00 in EUR, and 1400 in JPY."
 
 func objectOf(properties object, required ...string) object {
 	schema := object{"type": "object", "properties": properties}
@@ -74,5 +80,8 @@ func (o *Operation) definition() object {
 		arguments[o.argument] = objectOf(fields, o.required...)
 		required = append(required, o.argument)
 	}
-	return object{"name": o.tool, "description": o.description, "inputSchema": objectOf(arguments, required...)}
+	return object{
+		"name": o.tool, "description": o.description + " " + aboutAmounts, "inputSchema": objectOf(arguments, required...),
+		"annotations": object{"readOnlyHint": o.readOnly},
+	}
 }
