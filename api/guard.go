@@ -11,7 +11,6 @@ import (
 	"cartd/cart/rules"
 
 	"github.com/go-chi/chi/v5"
-	"github.com/go-chi/cors"
 )
 
 // Guard configures CORS and the limits that protect the API from untrusted clients. A zero field disables its limit.
@@ -56,34 +55,6 @@ func newClientFinder(g Guard) clientlimit.Finder {
 // uploadFactor times Guard.InFlight is the limit on all admitted requests, including those whose bodies are still
 // arriving.
 const uploadFactor = 4
-
-// crossOrigin returns CORS middleware that handles preflight requests and exposes the API's response headers to the
-// given origins.
-func crossOrigin(origins []string) func(http.Handler) http.Handler {
-	exposing := func(more ...string) func(http.Handler) http.Handler {
-		return cors.Handler(cors.Options{
-			AllowedOrigins: origins,
-			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
-			AllowedHeaders: []string{"*"}, // monitoring tools add headers, and one disallowed header blocks the whole request
-			ExposedHeaders: append([]string{
-				"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
-				"Retry-After", "X-Request-Id",
-			}, more...),
-			MaxAge: 2 * 60 * 60, // seconds; the maximum that Chromium honors
-		})
-	}
-	// Preference-Applied is exposed only for requests with Prefer, so other responses keep 0.1.0's headers.
-	return func(next http.Handler) http.Handler {
-		plain, preferring := exposing()(next), exposing("Preference-Applied")(next)
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header["Prefer"] != nil {
-				preferring.ServeHTTP(w, r)
-				return
-			}
-			plain.ServeHTTP(w, r)
-		})
-	}
-}
 
 // limitInFlight returns middleware that counts concurrent requests in n and responds with 503 if there are more than
 // maxCount. Zero means no limit. noun names the counted requests in the error message.

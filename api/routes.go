@@ -128,7 +128,7 @@ func New(o Options) http.Handler {
 	o.Logger = s.log
 	s.observer, s.sharing = newObserver(o), newSharingDetector(o)
 	s.payments, s.payers = o.Payments, newPayers(o)
-	front := chi.Chain(requestID, s.observer.observe, s.recoverer)
+	front := chi.Chain(requestID, s.observer.observe, s.recoverer, s.logRefusedOrigins)
 	if len(o.Guard.Origins) > 0 {
 		front = append(front, crossOrigin(o.Guard.Origins))
 	}
