@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -42,9 +43,25 @@ func isHeadingUnit(unit string) bool {
 	return currenciesOf(unit) != nil && !among(fold(unit), "p руб")
 }
 
+// trailingUnit matches the end of a heading such as "Prix (€)" or "Preis in EUR". Without brackets it takes no lowercase
+// letters, because words such as "cup" and "all" are currency codes too.
+var trailingUnit = regexp.MustCompile(`(?:[(\[](?:in |en )?([^ ()\[\]]+)[)\]]|[ _]([A-Z\p{Sc}]+))$`)
+
+// currencyInHeading returns the currency that ends a heading in any language, or "" if it is missing or ambiguous.
+func currencyInHeading(heading string) string {
+	m := trailingUnit.FindStringSubmatch(heading)
+	if m == nil {
+		return ""
+	}
+	if all := currenciesOf(cmp.Or(m[1], m[2])); len(all) == 1 {
+		return all[0]
+	}
+	return ""
+}
+
 // readCurrency determines the currency of the price in field f from the row's currency column, the unit next to the
-// price, and the price heading, which must all agree. If they leave it open, it uses fallback, and then the format of a
-// workbook's cell. It records a fault if it cannot decide.
+// price, and the price heading, which must all agree. If they leave it open, it uses fallback, the format of a workbook's
+// cell, and then the heading of an assigned column. It records a fault if it cannot decide.
 func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
 	column := r.cell(currency)
 	if r.unit != "" && len(r.layout.prices) > 1 {
@@ -53,6 +70,9 @@ func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok b
 	shown := currenciesOf(r.noteOf(f).Label)
 	if fallback == "" && len(shown) == 1 {
 		fallback = shown[0]
+	}
+	if fallback == "" && r.unit == "" {
+		fallback = r.layout.impliedCurrency
 	}
 	sources := [...]string{column, unit, r.unit, fallback}
 	if r.lastCurrency == "" || sources != r.lastSources { // most rows repeat the previous one

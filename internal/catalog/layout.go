@@ -22,6 +22,8 @@ type layout struct {
 	bound    []field        // the fields that have a column
 	prices   []priceColumn  // one for each currency
 
+	impliedCurrency string // in the heading of the assigned price column; any other source overrides it
+
 	derivable bool   // there is a column from which SKUs can be derived
 	duplicate string // a heading that appears twice, or a second one for the same currency
 	unmatched string // a heading of the mapping that the file does not have
@@ -171,6 +173,9 @@ func (l *layout) applyMapping(m *Mapping) (sales []priceColumn) {
 		switch c.field {
 		case price:
 			l.addPrice(i, l.units[i])
+			if l.units[i] == "" {
+				l.impliedCurrency = currencyInHeading(l.all[i])
+			}
 		case salePrice:
 			sales = append(sales, priceColumn{column: i, unit: l.units[i]})
 		}

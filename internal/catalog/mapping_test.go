@@ -121,3 +121,33 @@ func TestIgnoredHeadings(t *testing.T) {
 	}
 	wantProducts(t, "sku,title,price,sale price,on sale\nA,a,9,5,no\nB,b,9,5,yes\n", inEuros, "A|9.00 EUR|a; B|5.00 EUR|b", "")
 }
+
+func TestAssignedHeadingSuppliesTheCurrency(t *testing.T) {
+	for _, test := range []struct{ heading, cells, flag, want string }{
+		{"Prix (€)", "14;", "", "EUR"},
+		{"Prix TTC €", "14;", "", "EUR"},
+		{"Preis [in CHF]", "14;", "", "CHF"},
+		{"Cena (zł)", "14;", "", "PLN"},
+		{"prix_EUR", "14;", "", "EUR"},
+
+		// Every other source comes first, so files that were accepted keep their meaning.
+		{"Prix (€)", "14;", "CHF", "CHF"},
+		{"Prix (€)", "14;USD", "", "USD"},
+		{"Prix (€)", "£14;", "", "GBP"},
+
+		{"Prix ($)", "14;", "", ""},
+		{"Prix (€)", "$14;", "", ""},
+		{"Prix (k€)", "14;", "", ""},
+		{"Prix (TTC)", "14;", "", ""},
+		{"Amount per cup", "14;", "", ""},
+	} {
+		o := mapped(t, "price="+test.heading)
+		o.Currency = test.flag
+		file := "sku;title;" + test.heading + ";currency\nA;a;" + test.cells + "\n"
+		if test.want == "" {
+			wantError(t, file, o, "the currency is missing or ambiguous")
+		} else {
+			wantProducts(t, file, o, "A|14.00 "+test.want+"|a", "")
+		}
+	}
+}
