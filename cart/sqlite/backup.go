@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/url"
 	"os"
@@ -32,7 +31,8 @@ type Saved struct {
 // Backup writes a point-in-time copy of the store in dir to file, which must not exist. The store may be closed, or in
 // use by another process, which is not interrupted. The copy is a single SQLite file that only its owner can read. It
 // contains all committed changes, from both the snapshots and the journal. It is verified and synced before it gets its
-// final name, so file does not exist if Backup fails or ctx is done.
+// final name, so file does not exist if Backup fails or ctx is done. Backup first removes the partial files that
+// interrupted backups have left beside file.
 //
 // The error wraps
 //   - [fs.ErrNotExist] if dir has no store, or file's directory does not exist,
@@ -59,12 +59,12 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if _, err := os.Lstat(file); err == nil {
 		return saved, existsError(file)
 	}
-	// VACUUM INTO accepts an existing file if it is empty.
-	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.part") // mode 0600
+	removeAbandoned(file)
+	f, err := createPartial(file) // VACUUM INTO accepts an existing file if it is empty
 	if err != nil {
 		return saved, err
 	}
-	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
+	defer func() { err = errors.Join(err, f.remove()) }()
 	journal, err := readJournal(dir) // read it before the snapshots, so that no batch is missed if a round runs in between
 	if err != nil {
 		return saved, err
@@ -242,53 +242,6 @@ func checkJournal(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) 
 		}
 	}
 	return nil
-}
-
-// OpenBackup opens a backup as a store. It works on a temporary copy, which Close removes, because a store migrates its
-// schema and writes snapshots. The backup itself is never modified.
-//
-// It returns the same errors as [Open]. The error also wraps [store.ErrDamaged] if the file's damage goes beyond
-// individual carts.
-func OpenBackup(ctx context.Context, file string) (*Store, error) {
-	s := newStore(Options{}.withDefaults())
-	if err := s.openBackup(ctx, file); err != nil {
-		return nil, fmt.Errorf("sqlite: open the backup %s: %w", file, errors.Join(err, s.release()))
-	}
-	go s.background()
-	return s, nil
-}
-
-func (s *Store) openBackup(ctx context.Context, file string) (err error) {
-	if log, err := os.Stat(file + "-wal"); err == nil && log.Size() > 0 {
-		return errors.New("the file has a write-ahead log, so it is a node's store and not a backup; run cartd backup on its directory and use the result")
-	}
-	s.scratch, err = os.MkdirTemp("", "cartd-backup-*")
-	if err != nil {
-		return err
-	}
-	copied := filepath.Join(s.scratch, databaseName)
-	if err := copyFile(copied, file); err != nil {
-		return err
-	}
-	err = withImmutableDB(copied, func(db *sql.DB) error { return checkFile(ctx, db, "quick_check") })
-	if err != nil {
-		return err
-	}
-	return s.open(ctx, s.scratch)
-}
-
-func copyFile(to, from string) (err error) {
-	r, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	w, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(w, r)
-	return errors.Join(err, w.Close())
 }
 
 // Extras is additional data for a backup. It goes into tables that a store ignores.

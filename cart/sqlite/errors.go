@@ -3,13 +3,13 @@ package sqlite
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/fileutil"
 )
 
 var (
@@ -54,8 +54,18 @@ func asUnavailable(err error) error {
 
 // isDiskUnavailable reports whether err means that the disk temporarily accepts no writes. It must not be applied to
 // the error of a sync. A failed sync is always fatal, because the kernel may have dropped the dirty pages.
-func isDiskUnavailable(err error) bool {
-	return slices.ContainsFunc(diskUnavailableErrors, func(target error) bool { return errors.Is(err, target) })
+func isDiskUnavailable(err error) bool { return fileutil.IsDiskUnavailable(err) }
+
+// openError wraps an error from opening the store in dir in store.ErrUnavailable if the disk accepts no writes. It adds
+// the cause, which SQLite may report only as an I/O error.
+func openError(err error, dir string) error {
+	if unavailable := asUnavailable(err); unavailable != nil {
+		return errors.Join(unavailable, fileutil.CheckSpace(dir))
+	}
+	if errors.Is(err, store.ErrUnavailable) {
+		return err
+	}
+	return wrapDiskError(err)
 }
 
 // wrapDiskError wraps a file write error in store.ErrUnavailable if the disk temporarily accepts no writes. It returns other

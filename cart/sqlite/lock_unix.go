@@ -7,15 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 )
 
 const errDiskFull = syscall.ENOSPC
-
-// diskUnavailableErrors are the errors of a disk that temporarily accepts no writes: it is full, over quota or
-// read-only.
-var diskUnavailableErrors = []error{errDiskFull, syscall.EDQUOT, syscall.EROFS}
 
 // lockFile opens or creates a file, locks it exclusively, and writes the process id to it. The kernel releases the lock
 // when the file is closed or the process exits for any reason.
@@ -32,4 +29,26 @@ func lockFile(name string) (*os.File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, writePID(f)
+}
+
+// createLocked creates and locks a file that must not exist. Unlike lockFile, it is safe in a directory that others can write to.
+func createLocked(name string) (*os.File, error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	inheritOwner(f, filepath.Dir(name))
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// checkUnlocked returns nil if the file exists and is not locked.
+func checkUnlocked(name string) error {
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), f.Close())
 }

@@ -11,13 +11,7 @@ import (
 const (
 	errorSharingViolation = syscall.Errno(32)
 	errDiskFull           = syscall.Errno(112)
-	errWriteProtected     = syscall.Errno(19)
-	errHandleDiskFull     = syscall.Errno(39)
-	errQuotaExceeded      = syscall.Errno(1295)
 )
-
-// diskUnavailableErrors are the errors of a disk that temporarily accepts no writes.
-var diskUnavailableErrors = []error{errDiskFull, errHandleDiskFull, errQuotaExceeded, errWriteProtected}
 
 // lockFile opens or creates a file with exclusive write access, and writes the process id to it. The system closes the
 // file when the process exits for any reason.
@@ -37,4 +31,16 @@ func lockFile(name string) (*os.File, error) {
 	}
 	f := os.NewFile(uintptr(h), name)
 	return f, writePID(f)
+}
+
+// createLocked creates and locks a file.
+func createLocked(name string) (*os.File, error) { return lockFile(name) }
+
+// checkUnlocked returns nil if the file exists and is not locked.
+func checkUnlocked(name string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }

@@ -113,10 +113,7 @@ var _ store.Store = (*Store)(nil)
 func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 	s := newStore(opts.withDefaults())
 	if err := s.open(ctx, dir); err != nil {
-		if full := asUnavailable(err); full != nil {
-			err = full
-		}
-		return nil, fmt.Errorf("sqlite: open %s: %w", dir, errors.Join(wrapDiskError(err), s.release()))
+		return nil, fmt.Errorf("sqlite: open %s: %w", dir, errors.Join(openError(err, dir), s.release()))
 	}
 	go s.background()
 	return s, nil
@@ -147,6 +144,7 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
+	s.removeLeftoverCopy()
 	s.writer, err = openWriter(ctx, dir)
 	if err != nil {
 		return err
@@ -202,6 +200,9 @@ func (s *Store) Close() error {
 	close(s.stop)
 	<-s.done
 	err := s.Err()
+	if s.scratch != "" { // the copy is about to be removed, and its disk may be full
+		return errors.Join(err, s.release())
+	}
 	if err == nil {
 		err = s.round()
 	}

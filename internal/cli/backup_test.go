@@ -73,7 +73,12 @@ func TestBackupSettings(t *testing.T) {
 // emptyBackup returns the path of a backup of a store without carts.
 func emptyBackup(t *testing.T) (file string) {
 	t.Helper()
-	dir := t.TempDir()
+	return mustBackUp(t, emptyStore(t))
+}
+
+func emptyStore(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
 	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +86,7 @@ func emptyBackup(t *testing.T) (file string) {
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return mustBackUp(t, dir)
+	return dir
 }
 
 // TestBackupOfRetiredStore checks that backup rejects a store that PostgreSQL has replaced, until it is used again.

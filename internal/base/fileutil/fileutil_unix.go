@@ -10,6 +10,8 @@ import (
 	"syscall"
 )
 
+var diskUnavailableErrors = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS}
+
 // ChownLike gives f the same owner and group as the file that like describes.
 func ChownLike(f *os.File, like fs.FileInfo) error {
 	owner, ok := like.Sys().(*syscall.Stat_t)

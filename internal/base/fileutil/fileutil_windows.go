@@ -4,7 +4,13 @@ import (
 	"io/fs"
 	"math"
 	"os"
+
+	"golang.org/x/sys/windows"
 )
+
+var diskUnavailableErrors = []error{
+	windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_DISK_QUOTA_EXCEEDED, windows.ERROR_WRITE_PROTECT,
+}
 
 // ChownLike does nothing: a file gets its permissions from its directory.
 func ChownLike(*os.File, fs.FileInfo) error { return nil }

@@ -1,7 +1,9 @@
 package fileutil
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 )
@@ -11,6 +13,11 @@ import (
 //
 // If prepare is not nil, it may change the owner and permissions of the new file before that gets its name.
 func Replace(path string, content []byte, prepare func(*os.File) error) error {
+	return ReplaceFrom(path, bytes.NewReader(content), prepare)
+}
+
+// ReplaceFrom is like [Replace], for content that need not fit into memory.
+func ReplaceFrom(path string, content io.Reader, prepare func(*os.File) error) error {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -19,7 +26,7 @@ func Replace(path string, content []byte, prepare func(*os.File) error) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(content)
+	_, err = io.Copy(f, content)
 	if err == nil && prepare != nil {
 		err = prepare(f)
 	}

@@ -80,23 +80,28 @@ func derivedFrom(key *rules.CustomerKey, id rules.ID, s *rules.State) (ok bool) 
 
 func sameKey(a, b *rules.CustomerKey) bool { return a != nil && b != nil && *a == *b }
 
-// chooseKey returns the customer key that the nodes will use after the restore, or nil if there is none.
-func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error) {
+// chooseKey returns the customer key that the nodes will use after the restore, or nil if there is none. inUse is false if the
+// key was not given and has created no cart. The nodes then probably have another key, so no cart may move to this one.
+func (r *restoration) chooseKey(ctx context.Context) (key *rules.CustomerKey, inUse bool, err error) {
 	k := r.keys
 	switch {
-	case k.given, k.backup == nil, k.store == nil:
-		return cmp.Or(k.store, k.backup), nil
+	case k.given:
+		return cmp.Or(k.store, k.backup), true, nil
 	case k.backupUsed:
-		return k.backup, nil
+		return k.backup, true, nil
+	case k.backup == nil && k.store == nil:
+		return nil, false, nil
 	}
-	key := k.backup
-	err := r.eachCartOfKind(ctx, rules.CustomerCart, func(c store.Listed) error {
-		if derivedFrom(k.store, c.ID, c.State) {
-			key = k.store
-		}
+	var storeUsed, backupUsed bool
+	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c store.Listed) error {
+		storeUsed = storeUsed || derivedFrom(k.store, c.ID, c.State)
+		backupUsed = backupUsed || derivedFrom(k.backup, c.ID, c.State)
 		return nil
 	})
-	return key, err
+	if storeUsed {
+		return k.store, true, err
+	}
+	return cmp.Or(k.backup, k.store), backupUsed, err
 }
 
 // settleKey chooses one customer key, and moves all customer carts to the ids that it derives. It writes the key file
@@ -116,13 +121,16 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 		}
 		return err
 	}
-	key, err := r.chooseKey(ctx)
+	key, inUse, err := r.chooseKey(ctx)
 	if key == nil || err != nil {
 		return err
 	}
-	moved, err := r.rekey(ctx, key)
-	if err != nil {
-		return err
+	moved := 0
+	if inUse {
+		moved, err = r.rekey(ctx, key)
+		if err != nil {
+			return err
+		}
 	}
 	if moved > 0 {
 		fmt.Fprintf(out, "%9d customer carts had a different key and were moved to key %s\n", moved, keyfile.CustomerFingerprint(key))

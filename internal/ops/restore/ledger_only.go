@@ -65,5 +65,6 @@ func restoreLedgerOnly(ctx context.Context, from string, into Target, out io.Wri
 	if err := r.restoreLedger(ctx, from, into, out); err != nil {
 		return fmt.Errorf("restore the ledger: %w; it is safe to run the same restore again", err)
 	}
+	fmt.Fprintln(out, reconcileAdvice)
 	return r.doubleSalesError()
 }

@@ -11,7 +11,12 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/spill"
+	"cartd/cart/store"
 )
+
+// reconcileAdvice follows the summary. A restore cannot know whether the shop has sold anything since the backup.
+const reconcileAdvice = "if checkouts since the backup were lost, reconcile your provider's payments and your sales limits; " +
+	`see "The ledger has lost sales" in docs/recovery.md`
 
 // Run joins a source into the target, and writes a summary to out. The source is a backup file, a database, a ledger or
 // a spill file.
@@ -23,15 +28,30 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 		return restoreLedgerOnly(ctx, from, into, out, log)
 	}
 	source, name, err := openBackup(ctx, from, log)
-	if err != nil {
+	lacksSpace := !isDatabaseURL(from) && errors.Is(err, store.ErrUnavailable)
+	switch {
+	case err == nil:
+		defer func() { err = errors.Join(err, source.Close()) }()
+	case !lacksSpace:
 		return err
+	case into.DatabaseURL != "":
+		return fmt.Errorf("%w; set TMPDIR to a directory with space for a copy of the backup", err)
+	default:
+		log.Info("the temporary directory cannot take a copy of the backup; using the data directory", "reason", err)
 	}
-	defer func() { err = errors.Join(err, source.Close()) }()
 	target, targetName, err := into.open(ctx, log)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
+	if lacksSpace {
+		name = from
+		source, err = target.(*throttledStore).OpenBackup(ctx, from)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, source.Close()) }()
+	}
 	begin := time.Now()
 	r := restoration{from: source, into: target, now: begin, log: log}
 	r.keys, err = into.customerKeys(ctx, from, source)
@@ -51,6 +71,7 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if err := r.settleKey(ctx, out); err != nil {
 		return fmt.Errorf("restore the customer key: %w; it is safe to run the same restore again", err)
 	}
+	fmt.Fprintln(out, reconcileAdvice)
 	if err := r.skippedError(name); err != nil {
 		return err
 	}
