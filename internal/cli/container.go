@@ -30,13 +30,31 @@ const (
 	sqliteMemory = 32 << 20
 )
 
-// containerMemory returns the memory limit of the process's control group, or 0 if there is none or it is unknown.
-func containerMemory() byteSize {
-	limit, err := memlimit.FromCgroup()
+// memoryLimit returns the limit that a provider reports, or 0 if there is none or it is unknown.
+func memoryLimit(provider memlimit.Provider) byteSize {
+	limit, err := provider()
 	if err != nil || limit > math.MaxInt64 {
 		return 0
 	}
 	return byteSize(limit)
+}
+
+// budgetWithin returns the largest --memory with which a node stays within limit.
+func budgetWithin(limit byteSize) byteSize {
+	// Carts take up to twice their budget, the failover buffer five sixteenths, and garbage an eighth.
+	const mib = 1 << 20
+	return max((limit-fixedMemory)/5*2/mib*mib, minFittedMemory)
+}
+
+// fitIntoMachine lowers the default of --memory if the machine has too little RAM for it. It leaves the other limits alone,
+// because a machine may swap, and lowering them would reject clients that it can serve.
+func (c *config) fitIntoMachine(ram byteSize, given func(flag string) bool, log *slog.Logger) {
+	fits := budgetWithin(ram)
+	if ram == 0 || given("memory") || c.memory <= fits {
+		return
+	}
+	c.memory = fits
+	log.Info("lowered the default of --memory to fit the machine", "memory", c.memory.String(), "ram", (ram >> 20 << 20).String())
 }
 
 // fitInto lowers the defaults that cannot fit into a container with the given memory limit. It never changes a setting
@@ -45,9 +63,7 @@ func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog
 	if limit == 0 {
 		return
 	}
-	// Carts take up to twice their budget, the failover buffer five sixteenths, and garbage an eighth.
-	const mib = 1 << 20
-	fits := max((limit-fixedMemory)/5*2/mib*mib, minFittedMemory)
+	fits := budgetWithin(limit)
 	if given("memory") && c.memory > max(fits, limit/2) {
 		log.Warn("--memory is too large for the container, so the node may be killed when carts fill it; remove the setting or raise the limit",
 			"memory", c.memory.String(), "container_limit", limit.String(), "fits", fits.String())

@@ -48,6 +48,25 @@ func TestFitIntoContainer(t *testing.T) {
 	}
 }
 
+func TestFitIntoMachine(t *testing.T) {
+	const mib = 1 << 20
+	for _, test := range []struct {
+		ram, want byteSize
+		given     bool
+	}{
+		{ram: 0, want: 1024 * mib},
+		{ram: 4096 * mib, want: 1024 * mib},
+		{ram: 512 * mib, want: 153 * mib},
+		{ram: 512 * mib, want: 1024 * mib, given: true},
+	} {
+		c := mustParse(t)
+		c.fitIntoMachine(test.ram, func(string) bool { return test.given }, slog.New(slog.DiscardHandler))
+		if p := c.public; c.memory != test.want || p.maxConnections != 15_000 || p.maxStreams != 10_000 {
+			t.Errorf("%+v: got %s, %d connections and %d streams", test, c.memory, p.maxConnections, p.maxStreams)
+		}
+	}
+}
+
 func TestGoMemoryLimitFollowsTheContainer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const container = 10 << 30

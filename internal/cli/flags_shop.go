@@ -119,6 +119,7 @@ type catalogConfig struct {
 	deriveSKU         bool
 	stock             bool
 	shrinkOK          bool
+	fallback          bool
 	keepPrices        bool
 	legacyPricing     bool
 }
@@ -128,6 +129,8 @@ func (c *catalogConfig) flags(f *pflag.FlagSet) {
 		"products file exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
+	f.BoolVar(&c.fallback, "products-fallback", false,
+		"if --"+productsFlag+" is invalid or unreadable at startup, use the last accepted file, of which --"+dataDirFlag+" keeps a copy")
 	f.BoolVar(&c.keepPrices, "keep-prices", false,
 		"open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
 	f.BoolVar(&c.legacyPricing, "legacy-pricing", false,

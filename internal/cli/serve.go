@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
 	"cartd/internal/node"
@@ -42,8 +43,9 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	hangup := make(chan os.Signal, 1) // never read: it only keeps SIGHUP, which reloads files, from killing the process
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	limit := containerMemory()
+	limit := memoryLimit(memlimit.FromCgroup)
 	c.fitInto(limit, cmd.Flags().Changed, log)
+	c.fitIntoMachine(memoryLimit(memlimit.FromSystem), cmd.Flags().Changed, log)
 	if c.platformEnv && c.databaseURL == "" {
 		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; "+
 			"unless that is a volume, the next deploy loses them", "data_dir", c.dataDir)

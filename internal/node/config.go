@@ -40,10 +40,11 @@ type Config struct {
 	Limits rules.Limits
 	Memory int64 // budget for carts, in bytes
 
-	Dev         bool // trust callers without an API key
-	APIKeysFile string
-	APIKeys     *api.Keys // initial contents of APIKeysFile; nil if there are no API keys
-	Catalog     reload.CatalogSource
+	Dev              bool // trust callers without an API key
+	APIKeysFile      string
+	APIKeys          *api.Keys // initial contents of APIKeysFile; nil if there are no API keys
+	Catalog          reload.CatalogSource
+	ProductsFallback bool // start with the last accepted products if the file cannot be loaded
 
 	KeepPrices    bool // checkouts take only sales limits from the catalog
 	LegacyPricing bool // the price rules of 0.1.0 apply

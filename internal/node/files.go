@@ -30,12 +30,29 @@ func (n *Node) watchCatalog() error {
 		return nil
 	}
 	c.KeepLimits = n.config.KeepPrices
-	w, err := reload.Catalog(c, &n.catalog, n.log)
+	w, err := n.loadCatalog(c)
 	if err != nil {
 		return ConfigError{err}
 	}
 	n.files[c.Flag()] = w
 	return nil
+}
+
+func (n *Node) loadCatalog(c reload.CatalogSource) (*reload.Watch, error) {
+	if n.config.ProductsFallback {
+		if n.config.usesDataDir() {
+			return reload.CatalogWithFallback(c, n.config.DataDir, &n.catalog, n.log)
+		}
+		n.log.Warn("--products-fallback has no effect, because the node has no directory for its copy; set --data-dir")
+	}
+	return reload.Catalog(c, &n.catalog, n.log)
+}
+
+// saveCatalogCopy saves the copy for --products-fallback. It must follow openStore, which creates and locks the data directory.
+func (n *Node) saveCatalogCopy() {
+	if w := n.files[n.config.Catalog.Flag()]; w != nil {
+		w.SaveCopy()
+	}
 }
 
 // Reload checks all of the node's reloadable files immediately. The node also does this itself, every second and on

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
+	"golang.org/x/sync/singleflight"
 
 	"cartd/api"
 	"cartd/cart"
@@ -60,6 +61,7 @@ type Node struct {
 	streams        atomic.Int64 // number of open event streams
 	sharedAddress  sharedAddress
 	untrustedProxy sharedAddress
+	diskProbe      singleflight.Group
 	tracker        status.Tracker
 	losses         metrics.Losses
 	running        context.Context // canceled when Stop begins
@@ -112,6 +114,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	if err := n.openLedger(ctx); err != nil {
 		return nil, errors.Join(err, n.store.Close())
 	}
+	n.saveCatalogCopy()
 	n.watchAPIKeys()
 	n.watchWebhookSecrets()
 	public, err := n.network().Listen(ctx, c.Listen)

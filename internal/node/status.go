@@ -48,6 +48,7 @@ func (n *Node) Status() *status.Document {
 		}
 		if n.config.usesDataDir() {
 			doc.Store.Disk = diskUsage(n.config.DataDir)
+			doc.Store.DiskError = errorText(n.ledgerDiskErr())
 		}
 	}
 	if n.region != nil {

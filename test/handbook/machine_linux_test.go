@@ -63,7 +63,12 @@ func newMachine(t *testing.T, o *handbook.Operator) *machine {
 			t.Logf("%s:\n%s", name, job.Output())
 		}
 	})
-	m.write(filepath.Join(harness.Dir(), "sudo"), "#!/bin/sh\nexec \"$@\"\n")
+	m.write(filepath.Join(harness.Dir(), "sudo"), `#!/bin/sh
+[ "$1" = -u ] || exec "$@"
+user=$2
+shift 2
+exec setpriv --reuid "$user" --regid "$user" --clear-groups "$@"
+`)
 	o.Start("chmod 755 " + harness.Dir() + "/sudo; " + testutil.Tool(t, "ip") + " link set lo up").Succeeds()
 	o.StandIn("systemctl", m.systemctl)
 	m.install()
@@ -123,7 +128,9 @@ func (m *machine) systemctl(args ...string) error {
 			_, code := m.o.Start("curl -fs 127.0.0.1:8081/readyz").Wait()
 			return code == 0
 		})
-	case "enable --now cartd-backup.timer": // deploy/package/check verifies the timer
+	case "enable --now cartd-backup.timer", "enable --now cartd-heartbeat.timer": // deploy/package/check verifies the timers
+	case "start cartd-heartbeat":
+		m.heartbeat().Succeeds()
 	case "start cartd-backup":
 		if output := m.o.Start(m.unitScript("cartd-backup.service")).Succeeds(); strings.Contains(output, "customer") {
 			return fmt.Errorf("the backup warns: %s", output)

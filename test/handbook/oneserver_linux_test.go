@@ -35,6 +35,7 @@ func TestHandbookOneServer(t *testing.T) {
 	scenarios := []handbook.Scenario{
 		{Name: "caddy", Sections: append([]string{"With Caddy"}, common...), Run: oneServerWith(serveWithCaddy)},
 		{Name: "nginx", Sections: append([]string{"With nginx"}, common...), Run: oneServerWith(serveWithNginx)},
+		{Name: "heartbeat", Sections: []string{"Hear of problems"}, Run: hearOfProblems},
 		{Name: "agents-caddy", Run: agentsWith(serveWithCaddy)},
 		{Name: "agents-nginx", Run: agentsWith(serveWithNginx)},
 		{Name: "crowd-caddy", Run: crowdWith(serveWithCaddy)},

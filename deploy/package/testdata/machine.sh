@@ -44,7 +44,6 @@ start_unit() {
 	command install -d -m 700 -o "${user%:*}" -g "${user#*:}" "$1/var/lib/$(setting StateDirectory)" "$1/run/$(setting RuntimeDirectory)"
 	mapfile -t variables < <(setting Environment && grep '^[A-Z]' "$1$(setting EnvironmentFile | grep -v ^-)")
 	enter=(env -i "${variables[@]}" "$(type -P chroot)" --userspec "$user" "$1")
-	"${enter[@]}" $(setting ExecStartPre)
 	start "${enter[@]}" $(setting ExecStart)
 }
 

@@ -51,6 +51,8 @@ func (c CatalogSource) Flag() string {
 	return status.ProductsFile
 }
 
+func (c CatalogSource) flagError(err error) error { return fmt.Errorf("--%s: %w", c.Flag(), err) }
+
 // Read reads and parses the file.
 func (c CatalogSource) Read() (*catalog.Report, error) {
 	return catalog.ReadFile(c.File, catalog.Options{
@@ -62,9 +64,9 @@ func (c CatalogSource) Read() (*catalog.Report, error) {
 func Catalog(c CatalogSource, current *atomic.Pointer[rules.Catalogue], log *slog.Logger) (*Watch, error) {
 	f := &catalogFile{CatalogSource: c, read: c.Read, current: current, log: log}
 	if _, err := f.load(); err != nil {
-		return nil, fmt.Errorf("--%s: %w", c.Flag(), err)
+		return nil, c.flagError(err)
 	}
-	return &Watch{file: c.File, every: catalogEvery, log: log, load: f.load, checksum: &f.checksum, limits: &f.limits}, nil
+	return f.watch(), nil
 }
 
 // catalogFile tracks a products file. The file may be large, so it is read again only if it has changed.
@@ -77,6 +79,7 @@ type catalogFile struct {
 	checksum atomic.Pointer[string] // of the version in current
 	limits   limitTracker
 	columns  []catalog.Column // of the version in current
+	accepted fs.FileInfo      // likewise
 
 	info fs.FileInfo // of the version that was last applied or rejected; nil before the first load
 	err  error       // why that version was rejected, or nil
@@ -91,6 +94,10 @@ type catalogVersion struct {
 	report *catalog.Report
 }
 
+func (f *catalogFile) watch() *Watch {
+	return &Watch{file: f.File, every: catalogEvery, log: f.log, load: f.load, checksum: &f.checksum, limits: &f.limits}
+}
+
 // load applies the next settled version of the file, if there is one. It implements Watch.load.
 func (f *catalogFile) load() (summary any, err error) {
 	v, err := f.next()
@@ -100,6 +107,14 @@ func (f *catalogFile) load() (summary any, err error) {
 	case v == nil:
 		return nil, f.err
 	}
+	if err := f.accept(f.File, v); err != nil {
+		return nil, err
+	}
+	return fmt.Sprint(v.report.Prices, " prices"), nil
+}
+
+// accept applies a version that was read from path, and records the outcome.
+func (f *catalogFile) accept(path string, v *catalogVersion) error {
 	if v.info.Size() >= largeCatalog || v.report.Sheet != "" { // a workbook is compressed
 		defer debug.FreeOSMemory()
 	}
@@ -107,10 +122,11 @@ func (f *catalogFile) load() (summary any, err error) {
 	f.err = f.apply(v.report)
 	f.info = v.info
 	if f.err != nil {
-		return nil, f.err
+		return f.err
 	}
-	f.checksum.Store(new(checksumOf(f.File, v)))
-	return fmt.Sprint(v.report.Prices, " prices"), nil
+	f.accepted = v.info
+	f.checksum.Store(new(checksumOf(path, v.info)))
+	return nil
 }
 
 // next returns a new version of the file once it has settled, or nil if there is none. The first version is returned

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
+	"io/fs"
 	"os"
 )
 
@@ -15,9 +16,9 @@ func (w *Watch) Checksum() string {
 	return *w.checksum.Load()
 }
 
-// checksumOf returns the checksum of the version v of a file, or "" if that version cannot be read again.
-func checksumOf(path string, v *catalogVersion) string {
-	if !v.info.Mode().IsRegular() {
+// checksumOf returns the checksum of a version of a file, or "" if that version cannot be read again.
+func checksumOf(path string, version fs.FileInfo) string {
+	if !version.Mode().IsRegular() {
 		return ""
 	}
 	f, err := os.Open(path)
@@ -29,7 +30,7 @@ func checksumOf(path string, v *catalogVersion) string {
 	if _, err := io.Copy(h, f); err != nil {
 		return ""
 	}
-	if info, err := f.Stat(); err != nil || !sameVersion(info, v.info) {
+	if info, err := f.Stat(); err != nil || !sameVersion(info, version) {
 		return ""
 	}
 	return hex.EncodeToString(h.Sum(nil)[:4])

@@ -32,6 +32,7 @@ type Watch struct {
 
 	checksum *atomic.Pointer[string] // nil except for the products file
 	limits   *limitTracker           // likewise
+	fallback *fallback               // nil without --products-fallback
 
 	loading sync.Mutex // serializes loads; separate from mu so that a slow load does not block Status
 	mu      sync.Mutex
@@ -79,8 +80,10 @@ func (w *Watch) Reload() {
 	w.loading.Lock()
 	defer w.loading.Unlock()
 	summary, err := w.load()
+	fallback := w.fallback.update()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.status.Fallback = fallback
 	if summary != nil {
 		w.status.Changes++
 		w.log.Info("reloaded a changed file", "file", w.file, "has", summary)

@@ -34,6 +34,7 @@ func (p Plan) installed(name string) string {
 
 // settings returns the contents of settingsFile.
 func (p Plan) settings() string {
+	oneServer := p.Shop != nil && len(p.Nodes) <= 1
 	var b strings.Builder
 	fmt.Fprintf(&b, `# Settings for cartd serve. Each flag has a variable: --max-lines is CARTD_MAX_LINES.
 # "cartd serve --help" lists them all. Restart the node after editing this file.
@@ -46,12 +47,15 @@ CARTD_PRODUCTS=%s
 # Applies the stock and the sales limits of the products file.
 %sCARTD_PRODUCTS_STOCK=true
 
+# If the products file is invalid or unreadable, the node starts with the last one that it accepted.
+%sCARTD_PRODUCTS_FALLBACK=true
+
 # Secrets. The node reloads these files when they change, except the customer key, which must never change.
 CARTD_API_KEYS_FILE=%s
 CARTD_WEBHOOK_SECRET_FILE=%s
 CARTD_CUSTOMER_KEY_FILE=%s
 
-`, p.installed(productsFile), commentUnless(p.Shop != nil),
+`, p.installed(productsFile), commentUnless(p.Shop != nil), commentUnless(oneServer),
 		p.installed(apiKeysFile), p.installed(webhookSecretFile), p.installed(customerKeyFile))
 	switch {
 	case p.DatabaseURL != "":

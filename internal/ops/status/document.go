@@ -275,6 +275,7 @@ type Store struct {
 	Journal      int64     `json:"journal_bytes"`
 	Size         int64     `json:"size_bytes,omitempty"` // size of the files or tables, once it is known
 	Disk         *Disk     `json:"disk,omitempty"`       // the file system of --data-dir
+	DiskError    string    `json:"disk_error,omitempty"` // why it accepts no writes; checked only if it has the ledger
 	Standby      *Standby  `json:"standby,omitempty"`    // nil unless this node is in a cluster and uses PostgreSQL
 
 	Latencies cart.Latencies `json:"-"` // commit latencies
@@ -326,6 +327,14 @@ type File struct {
 	LastError   string `json:"last_error,omitempty"`    // why the file is currently invalid
 	GoodAtStart bool   `json:"good_at_start,omitempty"` // a restart would accept the file despite LastError
 	PartlyTaken bool   `json:"partly_taken,omitempty"`  // its valid lines are in use instead of the previous contents
+
+	Fallback *Fallback `json:"fallback,omitempty"` // nil unless the contents that are in use have a copy
+}
+
+// Fallback describes the copy of the last accepted products file.
+type Fallback struct {
+	InUse    bool      `json:"in_use"` // the node started with it, and has accepted no file since
+	Modified time.Time `json:"modified"`
 }
 
 // Summary returns the first line of LastError, with a pointer to the log if there are more.

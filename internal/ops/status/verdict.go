@@ -195,6 +195,8 @@ func (all *findings) store(doc *Document) {
 		all.add(l, name, "unreachable for %s: %s", doc.age(s.AwaySince), s.LastError)
 	case !s.StalledSince.IsZero():
 		all.add(l, name, "commits failing for %s: %s", doc.age(s.StalledSince), trimUnavailable(s.StalledBy))
+	case s.DiskError != "":
+		all.add(Failing, name, "checkouts cannot be saved: %s", s.DiskError)
 	case s.Recovering:
 		all.add(AtRisk, name, "available again; resaving changes that it may have lost")
 	}
@@ -392,7 +394,12 @@ func (all *findings) files(doc *Document) {
 			all.add(OK, "file", "--%s: %s; keeping the previous contents", flag, f.Summary())
 		case f.PartlyTaken:
 			all.add(AtRisk, "file", "--%s: %s; using only the valid lines, and a restart would fail", flag, f.Summary())
-		case f.LastError != "":
+		case f.LastError == "":
+		case f.Fallback != nil && f.Fallback.InUse:
+			all.add(AtRisk, "file", "--%s: %s; started with the last accepted products, saved %s ago", flag, f.Summary(), doc.age(f.Fallback.Modified))
+		case f.Fallback != nil:
+			all.add(AtRisk, "file", "--%s: %s; keeping the last accepted products, also after a restart", flag, f.Summary())
+		default:
 			all.add(AtRisk, "file", "--%s: %s; keeping the previous contents, and a restart would fail", flag, f.Summary())
 		}
 	}
