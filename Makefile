@@ -38,7 +38,7 @@ CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-late
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
 	fuzz-smoke endure-short example-check guide-check agents-check site-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
-LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
+LONG_RUNS      := soak machine-check bench-cartload bench-fill bench-flood bench-scale
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -319,6 +319,13 @@ linearizable: ## run 10,000 checkouts on six nodes under kills and partitions (L
 
 ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and take the ledger down for 30 s (Linux, PostgreSQL)
 	@$(E2E) ./test/e2e/checkout -run '^Test(CheckoutCrashes|LedgerGone|WebhooksOutliveTheirSender)$$' -v -ledger.full
+
+machine-check: VERSION = $(shell sed -n 's/.*make dist VERSION=\(v[0-9.]*\).*/\1/p' docs/install.md)
+machine-check: DIST = bin/machine
+machine-check: ARCHS = amd64
+machine-check: dist ## install a release in virtual machines; ONLY=guide,power,upgrade,image; UNSYNCED=carts or ledger plants a bug (Linux on amd64, root, QEMU, npm)
+	@$(RELEASE) ./test/machine -run '^TestMachine$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 3h -parallel 4 \
+		-machine.dist $(abspath $(DIST)) $(UNSYNCED:%=-machine.unsynced %)
 
 soak: DURATION ?= 30m
 soak: ## check for leaks for DURATION (30m) with three nodes, 200 shoppers, a restart every minute and lifetimes of minutes; STORE=sqlite; LEAK=1 plants a leak (Linux, PostgreSQL)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -80,6 +81,24 @@ func (p *Page) Says(tb testing.TB, section string, phrases ...string) {
 			tb.Errorf("%s, %q does not say %q", p.path, section, phrase)
 		}
 	}
+}
+
+// Command returns the only command block of a section that contains part, for a test that runs it elsewhere.
+func (p *Page) Command(tb testing.TB, section, part string) string {
+	tb.Helper()
+	const commands = true
+	return p.find(tb, section, part, commands).text
+}
+
+func (p *Page) find(tb testing.TB, section, part string, commands bool) block {
+	tb.Helper()
+	found := slices.DeleteFunc(slices.Clone(p.blocks), func(b block) bool {
+		return b.section != section || b.isCommand() != commands || !strings.Contains(b.text, part)
+	})
+	if len(found) != 1 {
+		tb.Fatalf("%s, %q has %d blocks that contain %q, want 1", p.path, section, len(found), part)
+	}
+	return found[0]
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

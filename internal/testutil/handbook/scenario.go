@@ -119,11 +119,5 @@ func (s Section) Inline(command string) *Job {
 
 func (s Section) find(part string, commands bool) block {
 	s.o.tb.Helper()
-	found := slices.DeleteFunc(slices.Clone(s.o.page.blocks), func(b block) bool {
-		return b.section != s.heading || b.isCommand() != commands || !strings.Contains(b.text, part)
-	})
-	if len(found) != 1 {
-		s.o.tb.Fatalf("%s, %q has %d blocks that contain %q, want 1", s.o.page.path, s.heading, len(found), part)
-	}
-	return found[0]
+	return s.o.page.find(s.o.tb, s.heading, part, commands)
 }

@@ -79,6 +79,18 @@ func (r Release) Cartload(tb testing.TB) string {
 	return r.build(tb, "cartload")
 }
 
+// DebianPackage returns the path of the package that the release's own make dist builds for amd64.
+func (r Release) DebianPackage(tb testing.TB) string {
+	tb.Helper()
+	return r.cached(tb, "cartd_"+r.Version+"_linux_amd64.deb", func(dir string) {
+		clone := tb.TempDir()
+		root := output(tb, ".", "git", "rev-parse", "--show-toplevel")
+		output(tb, clone, "git", "clone", "--shared", "--no-checkout", root, ".")
+		output(tb, clone, "git", "checkout", r.Commit)
+		output(tb, clone, "deploy/package/dist", "v"+r.Version, dir, "amd64")
+	})
+}
+
 func (r Release) build(tb testing.TB, program string) string {
 	tb.Helper()
 	building.Lock()
