@@ -120,6 +120,8 @@ func TestUnfinishedHandover(t *testing.T) {
 		c.AwaitLinked()
 		c.Placed()
 		harness.Await(t, "no handover is reported", func() bool { return !hasFinding(witness.Process, unfinishedHandover) })
+		// The leaver must give up before gossip declares the frozen node dead. An unfinished announcement would delay it.
+		harness.Await(t, "the leaver has announced its state", func() bool { return strings.Contains(leaver.Output(), `"msg":"active"`) })
 		slow.Freeze()
 		leaver.Create(1)
 		stopTogether(c, 1, leaver)
@@ -155,7 +157,8 @@ func TestUnfinishedHandover(t *testing.T) {
 
 func TestHandoverFinishesWhileWitnessIsStopped(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 0, "", "--drain-time", "0s")
+	// With more nodes than replicas, the leaver still waits for the frozen node once gossip has declared it dead.
+	c := harness.NewCluster(t, 0, "", "--drain-time", "0s", "--replicas", "2")
 	witnessDir, leaverDir := t.TempDir(), t.TempDir()
 	slow, witness := grow(c), grow(c, "--data-dir", witnessDir)
 	leaver := grow(c, "--data-dir", leaverDir, "--flush-time", "1s")
