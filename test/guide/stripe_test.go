@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +47,7 @@ func TestStripe(t *testing.T) {
 	s.wantOrderFromWebhook()
 	s.wantWorkerReleased()
 	s.wantRefund()
+	s.wantUnknownPaymentsLogged()
 	s.wantAmounts()
 	s.wantStates()
 	s.wantFreeOrder()
@@ -118,6 +120,36 @@ func (s stripeShop) wantWorkerReleased() {
 	})
 	s.awaitOrder(guest.checkout)
 	s.wantEvent(http.StatusOK, stripeWebhookSecret, completed, metadata)
+}
+
+// wantUnknownPaymentsLogged reports payments whose checkout or attempt the ledger does not have, as after a restore.
+func (s stripeShop) wantUnknownPaymentsLogged() {
+	const lost = "AAAAAAAAAAAAAAAAAAAAAQ"
+	paidSession := func() string {
+		id := s.create(mugTotal, "EUR").Reference
+		s.stripe.set(id, paid)
+		return id
+	}
+	guest := s.guest()
+	replaced := *guest.expect("action-required", "pay", `{"fields":{"terms":"old"}}`).URL
+	for name, c := range map[string]struct {
+		checkout, session, status string
+		logged                    bool
+	}{
+		"lost checkout":      {lost, paidSession(), "paid", true},
+		"lost first attempt": {s.guest().checkout, paidSession(), "paid", true},
+		"lost later attempt": {guest.checkout, paidSession(), "paid", true},
+		"lost, but unpaid":   {lost, s.create(mugTotal, "EUR").Reference, "unpaid", false},
+		"earlier attempt":    {guest.checkout, path.Base(replaced), "paid", false},
+		"latest attempt":     {guest.checkout, path.Base(guest.pay()), "paid", false},
+	} {
+		metadataAndMore := fmt.Sprintf(`{"cartd_checkout":%q},"id":%q,"payment_status":%q`, c.checkout, c.session, c.status)
+		s.wantEvent(http.StatusOK, stripeWebhookSecret, completed, metadataAndMore)
+		logged := strings.Contains(s.read("django.log"), "payment "+c.session+" of checkout "+c.checkout)
+		if refunds := s.stripe.get(c.session).refunds; logged != c.logged || len(refunds) > 0 {
+			s.t.Errorf("%s: logged: %t, refunds: %v", name, logged, refunds)
+		}
+	}
 }
 
 // wantEvent requires a status for an event. Like Stripe, it repeats the event after a 503, which a slow machine can cause.

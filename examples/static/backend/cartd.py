@@ -6,6 +6,7 @@ import json
 import os
 import time
 from typing import Any
+from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 Json = dict[str, Any]
@@ -17,15 +18,23 @@ SIGNATURE_LIFETIME = 300  # seconds
 SETTLE_TIMEOUT = 1  # seconds
 
 
-def settle(checkout_id: str) -> None:
-    """Asks cartd to check a checkout's payments now, instead of at its next scheduled check.
+def settle(checkout_id: str) -> list[str]:
+    """Asks cartd to check a checkout's payments now, and returns the references of those that it knows.
 
     cartd needs another worker for the payment endpoint, so a long wait here can block the whole shop. After a
     TimeoutError, cartd continues. A webhook must then return 503, so that the provider repeats its event.
     """
     url = f"{URL}/v1/checkouts/{checkout_id}/settle"
     headers = {"Authorization": f"Bearer {API_KEY}"}
-    urlopen(Request(url, headers=headers, method="POST"), timeout=SETTLE_TIMEOUT).close()
+    try:
+        with urlopen(Request(url, headers=headers, method="POST"), timeout=SETTLE_TIMEOUT) as response:
+            checkout = json.load(response)["checkout"]
+    except HTTPError as error:
+        if error.code == 404:  # The checkout was lost or erased.
+            return []
+        raise
+    payments = [checkout.get("payment"), *checkout.get("other_payments", [])]
+    return [payment["reference"] for payment in payments if payment]
 
 
 def verify(headers: dict[str, str], body: bytes) -> Json:

@@ -1,10 +1,11 @@
 """Answers cartd's payment requests. cartd decides when to look up, cancel or refund a payment."""
 
+import logging
 import os
 
 import orders
 import provider
-from cartd import Json
+from cartd import Json, settle
 from provider import Payment
 
 STATES = {"open": "open", "processing": "processing", "paid": "paid"}  # Any other payment holds no money.
@@ -46,3 +47,13 @@ def act(action: str, reference: str) -> Json:
 def describe(payment: Payment) -> Json:
     url = os.environ["SHOP_ORIGIN"] + payment.url
     return {"state": STATES.get(payment.status, "failed"), "reference": payment.id, "url": url}
+
+
+def report_change(payment: Payment) -> None:
+    """Has cartd check a payment, and tells staff if it is paid but unknown to cartd."""
+    references = settle(payment.checkout_id)
+    if payment.status == "paid" and payment.id not in references:
+        # Never refund here. After a restore, you may have an order that cartd has lost.
+        logging.error(
+            "cartd does not know payment %s of checkout %s; look for its order", payment.id, payment.checkout_id
+        )

@@ -88,11 +88,11 @@ class Handler(SimpleHTTPRequestHandler):
 
     def bank_form(self) -> None:
         provider.finish(self.payment_id(), "paid" if "pay" in self.form() else "declined")
-        checkout_id = provider.retrieve(self.payment_id()).checkout_id
+        payment = provider.retrieve(self.payment_id())
         # With a real provider, do this in its webhook, and return 503 after a timeout. Here the cart page asks again.
         with suppress(TimeoutError):
-            cartd.settle(checkout_id)
-        self.redirect(f"/cart.html?cartd_checkout={checkout_id}")
+            payments.report_change(payment)
+        self.redirect(f"/cart.html?cartd_checkout={payment.checkout_id}")
 
     def route(self, routes: dict[str, Callable[[], None]], fallback: Callable[[], None]) -> None:
         try:

@@ -6,8 +6,11 @@ import secrets
 import socket
 import time
 import unittest
+from email.message import Message
+from io import StringIO
 from tempfile import TemporaryDirectory
 from unittest.mock import Mock, patch
+from urllib.error import HTTPError
 
 import database
 import orders
@@ -67,6 +70,25 @@ class Payments(unittest.TestCase):
                 server.Handler.bank_form(request)
         self.assertLess(time.monotonic() - start, 10, "cartd's own call to the shop times out after 10 s")
         request.redirect.assert_called_once_with(f"/cart.html?cartd_checkout={self.call['checkout_id']}")
+
+    def pay(self, reference: str, checkout: Json | None) -> str:
+        """Pays at the bank while cartd has the given checkout, and returns the logged errors."""
+        request = Mock(payment_id=lambda: reference, form=lambda: {"pay": "yes"})
+        not_found = HTTPError("", 404, "", Message(), None)
+        response = not_found if checkout is None else StringIO(json.dumps({"checkout": checkout}))
+        with patch("cartd.Request"), patch("cartd.urlopen", side_effect=[response]), patch("logging.error") as error:
+            server.Handler.bank_form(request)
+        return str(error.call_args or "")
+
+    def test_unknown_payment_is_logged_and_kept(self) -> None:
+        reference = self.create()["reference"]
+        this, other = {"reference": reference}, {"reference": "other"}
+        self.assertEqual(self.pay(reference, {"payment": this}), "")
+        self.assertEqual(self.pay(reference, {"payment": other, "other_payments": [this]}), "")
+        self.assertIn(reference, self.pay(reference, {"payment": other}))
+        self.assertIn(reference, self.pay(reference, {}))
+        self.assertIn(reference, self.pay(reference, None))
+        self.assertEqual(provider.retrieve(reference).status, "paid")
 
 
 class Upgrade(unittest.TestCase):

@@ -10,7 +10,12 @@ export async function POST(request: Request) {
 
   if (event.type === 'payment_intent.succeeded' || event.type === 'payment_intent.payment_failed') {
     const { id, metadata } = event.data.object;
-    if (metadata.checkout_id) await carts.resumePayment(metadata.checkout_id, stripePayments(), { attempt: Number(metadata.attempt), reference: id });
+    try {
+      if (metadata.checkout_id) await carts.resumePayment(metadata.checkout_id, stripePayments(), { attempt: Number(metadata.attempt), reference: id });
+    } catch (cause) {
+      // Never refund here, not even after a 404. After a restore, you may have an order that cartd has lost.
+      throw new Error(`Cannot finish payment ${id} of checkout ${metadata.checkout_id}. If this repeats, look for its order.`, { cause });
+    }
   }
   return new Response(null, { status: 204 });
 }
