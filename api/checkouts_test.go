@@ -98,7 +98,8 @@ func TestWithoutALedger(t *testing.T) {
 			continue
 		}
 		c := m.guestScene()
-		if a := s.send(c.request(route, m.credentialsFor(route, c)...)); strings.Contains(route, "/checkout") || route == "GET "+holdsRoute || route == "GET "+limitsRoute {
+		needsLedger := strings.Contains(route, "/checkout") || route == "GET "+holdsRoute || route == "GET "+limitsRoute || route == "GET "+tasksRoute
+		if a := s.send(c.request(route, m.credentialsFor(route, c)...)); needsLedger {
 			a.wantProblem(503, "checkout-unavailable", "")
 		} else if a.status >= 300 {
 			t.Errorf("%s: %d %s", route, a.status, a.body)

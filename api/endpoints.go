@@ -46,6 +46,7 @@ const (
 	failRoute        = paymentRoute + "/fail"
 	holdsRoute       = "/v1/holds"
 	limitsRoute      = "/v1/sales-limits"
+	tasksRoute       = "/v1/tasks"
 
 	availabilityRoute = "/v1/availability"
 
@@ -176,6 +177,10 @@ var endpoints = []endpoint{
 			added(wire.Orders, "payment_state"),
 			added(wire.Launch, "payment_reference"),
 		},
+	},
+	{
+		// This route has no wire version of its own. It is never forwarded, and the back office copes with an older node's 404.
+		method: "GET", pattern: tasksRoute, handle: (*Server).listTasks, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
 	},
 	{
 		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice, action: eraseCheckout,

@@ -367,7 +367,7 @@ type Checkout struct {
 	OtherPayments []Payment `json:"other_payments,omitempty"`
 
 	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-	// `idempotency_key`, `reference` or `managed`.
+	// `idempotency_key`, `reference`, `managed` or `processing`.
 	Payment *Payment `json:"payment,omitempty"`
 
 	// PrivateMetadata Key-value pairs from your back end. Shown only to `storefront` and `admin` keys sent as `Bearer`, and in webhooks.
@@ -1121,8 +1121,16 @@ type OperationResults struct {
 // OperationType The type of an operation.
 type OperationType string
 
+// OrderCount A number of orders that may not have reached the shop.
+type OrderCount struct {
+	Count int `json:"count"`
+
+	// Oldest When the earliest was completed, or `null` if there is none.
+	Oldest *time.Time `json:"oldest"`
+}
+
 // Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-// `idempotency_key`, `reference` or `managed`.
+// `idempotency_key`, `reference`, `managed` or `processing`.
 type Payment struct {
 	// Attempt The number of the attempt, starting at 1.
 	Attempt int `json:"attempt"`
@@ -1132,6 +1140,9 @@ type Payment struct {
 
 	// Managed `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.
 	Managed *bool `json:"managed,omitempty"`
+
+	// Processing `true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent.
+	Processing *bool `json:"processing,omitempty"`
 
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string   `json:"reference,omitempty"`
@@ -1159,6 +1170,9 @@ type PaymentAttempt struct {
 
 	// Managed `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.
 	Managed *bool `json:"managed,omitempty"`
+
+	// Processing `true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent.
+	Processing *bool `json:"processing,omitempty"`
 
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
@@ -1512,6 +1526,53 @@ type ShippingOption struct {
 
 // SignedMoney An amount of money that can be negative, such as a discount.
 type SignedMoney = Money
+
+// Task An order or a refund that needs the attention of staff.
+type Task struct {
+	// Attempt The payment attempt of a refund.
+	Attempt *int `json:"attempt,omitempty"`
+
+	// CheckoutID The checkout. That of a refund may have been erased or lost.
+	CheckoutID string `json:"checkout_id"`
+
+	// Error Why the latest delivery of an order failed.
+	Error *string `json:"error,omitempty"`
+
+	// Kind The reason for the task. Later releases may add kinds.
+	//
+	// - `order_undelivered`: the order's `checkout.completed` webhook has failed, or has waited for a minute.
+	// - `refund_owed`: a payment bought nothing, and the provider has not accepted its refund.
+	// - `refund_processing`: the provider has accepted the refund, and has not finished it.
+	// - `refund_withheld`: the payment may have bought an order, so staff must decide on its refund.
+	Kind string `json:"kind"`
+
+	// OrderID The checkout's `order_id`, or `null`.
+	OrderID *string `json:"order_id"`
+
+	// Reference The provider's ID for the payment of a refund.
+	Reference *string `json:"reference,omitempty"`
+
+	// Since When the order was completed, or the refund became due.
+	Since time.Time `json:"since"`
+}
+
+// TaskList A page of tasks. The ledger does not record two further cases, so the responding node counts those that it has seen
+// since it started. `dropped_orders` got status 410 in response to their webhooks. `unconfirmed_orders` got a web page
+// with a 2xx status, such as a bot check.
+type TaskList struct {
+	// Counts The number of tasks of each kind that has any, regardless of the parameters.
+	Counts map[string]int `json:"counts"`
+
+	// DroppedOrders A number of orders that may not have reached the shop.
+	DroppedOrders OrderCount `json:"dropped_orders"`
+
+	// NextCursor The `cursor` for the next page, or `null` on the last page.
+	NextCursor *string `json:"next_cursor"`
+	Tasks      []Task  `json:"tasks"`
+
+	// UnconfirmedOrders A number of orders that may not have reached the shop.
+	UnconfirmedOrders OrderCount `json:"unconfirmed_orders"`
+}
 
 // Ticket A short-lived credential for opening one cart's event stream.
 type Ticket struct {

@@ -1557,6 +1557,45 @@ paths:
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/tasks:
+    get:
+      operationId: ListTasks
+      tags: [checkouts]
+      summary: List undelivered orders and open refunds
+      description: |
+        Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
+        its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+
+        Requires an API key with the `support` or `admin` scope.
+      security:
+        - APIKey: []
+      parameters:
+        - name: kind
+          in: query
+          description: Only tasks of this kind.
+          schema: {type: string, enum: [order_undelivered, refund_owed, refund_processing, refund_withheld]}
+          example: refund_withheld
+        - $ref: '#/components/parameters/Cursor'
+        - $ref: '#/components/parameters/PageLimit'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: A page of tasks.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TaskList'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/me/cart:
     get:
       operationId: GetMyCart
@@ -3802,7 +3841,7 @@ components:
     Payment:
       description: |
         A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-        `idempotency_key`, `reference` or `managed`.
+        `idempotency_key`, `reference`, `managed` or `processing`.
       type: object
       required: [attempt, state, started_at]
       properties:
@@ -3812,6 +3851,7 @@ components:
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
         started_at: {type: string, format: date-time}
         managed: {description: '`true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.', type: boolean}
+        processing: {description: '`true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent.', type: boolean}
 
     PaymentAttempt:
       description: One attempt to collect a checkout's total.
@@ -3824,6 +3864,7 @@ components:
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
         started_at: {description: '`null` if a node of release 0.3.0 started the next attempt.', type: string, format: date-time, nullable: true}
         managed: {description: '`true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.', type: boolean}
+        processing: {description: '`true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent.', type: boolean}
         total: {$ref: '#/components/schemas/Money'}
 
     CheckoutPay:
@@ -3894,6 +3935,54 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Checkout'}
         next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
+
+    Task:
+      description: An order or a refund that needs the attention of staff.
+      type: object
+      required: [kind, checkout_id, order_id, since]
+      properties:
+        kind:
+          description: |
+            The reason for the task. Later releases may add kinds.
+
+            - `order_undelivered`: the order's `checkout.completed` webhook has failed, or has waited for a minute.
+            - `refund_owed`: a payment bought nothing, and the provider has not accepted its refund.
+            - `refund_processing`: the provider has accepted the refund, and has not finished it.
+            - `refund_withheld`: the payment may have bought an order, so staff must decide on its refund.
+          type: string
+        checkout_id: {description: The checkout. That of a refund may have been erased or lost., type: string}
+        order_id: {description: "The checkout's `order_id`, or `null`.", type: string, nullable: true}
+        since: {description: 'When the order was completed, or the refund became due.', type: string, format: date-time}
+        attempt: {description: The payment attempt of a refund., type: integer, minimum: 1}
+        reference: {description: "The provider's ID for the payment of a refund.", type: string}
+        error: {description: Why the latest delivery of an order failed., type: string}
+
+    TaskList:
+      description: |
+        A page of tasks. The ledger does not record two further cases, so the responding node counts those that it has seen
+        since it started. `dropped_orders` got status 410 in response to their webhooks. `unconfirmed_orders` got a web page
+        with a 2xx status, such as a bot check.
+      type: object
+      required: [tasks, next_cursor, counts, dropped_orders, unconfirmed_orders]
+      properties:
+        tasks:
+          type: array
+          items: {$ref: '#/components/schemas/Task'}
+        next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
+        counts:
+          description: The number of tasks of each kind that has any, regardless of the parameters.
+          type: object
+          additionalProperties: {type: integer, minimum: 1}
+        dropped_orders: {$ref: '#/components/schemas/OrderCount'}
+        unconfirmed_orders: {$ref: '#/components/schemas/OrderCount'}
+
+    OrderCount:
+      description: A number of orders that may not have reached the shop.
+      type: object
+      required: [count, oldest]
+      properties:
+        count: {type: integer, minimum: 0}
+        oldest: {description: 'When the earliest was completed, or `null` if there is none.', type: string, format: date-time, nullable: true}
 
     CartCreate:
       description: The parameters for creating a guest cart.

@@ -109,5 +109,8 @@ func appendPaymentFields(b []byte, p *checkout.Payment) []byte {
 	if p.Managed {
 		b = append(b, `,"managed":true`...)
 	}
+	if p.Processing {
+		b = append(b, `,"processing":true`...)
+	}
 	return b
 }

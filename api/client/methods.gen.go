@@ -756,3 +756,46 @@ func (c *ClientWithResponses) ListSalesLimitsWithResponse(ctx context.Context, r
 
 	return response, nil
 }
+
+// ListTasksResponse is the response of [ClientWithResponses.ListTasksWithResponse].
+type ListTasksResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *TaskList
+}
+
+// Status returns HTTPResponse.Status.
+func (r ListTasksResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r ListTasksResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// ListTasksWithResponse List undelivered orders and open refunds
+//
+// Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
+// its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+//
+// Requires an API key with the `support` or `admin` scope.
+//
+// Corresponds with GET /v1/tasks (the `ListTasks` operationId).
+func (c *ClientWithResponses) ListTasksWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListTasksResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "GET", expand("/v1/tasks")+query(map[string]any{}), nil, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &ListTasksResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest TaskList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}

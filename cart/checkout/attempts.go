@@ -28,6 +28,7 @@ type Payment struct {
 	Reference      string // the provider's id of the payment, or empty
 	StartedAt      time.Time
 	Managed        bool `json:",omitempty"` // a node started the attempt through the shop's payment endpoint, and ends it
+	Processing     bool `json:",omitempty"` // the attempt is pending, and that endpoint has answered "processing" for it
 }
 
 // Attempts is the stored record of a checkout's payment attempts. An attempt starts only after the previous one has
@@ -154,6 +155,8 @@ func (c *Checkout) latestAttempt(now time.Time) *Payment {
 		p.State = PaymentCancelled
 	case c.lapsed(now):
 		p.State = PaymentExpired
+	default:
+		p.Processing = c.Processing
 	}
 	return p
 }

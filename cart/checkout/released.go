@@ -8,6 +8,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/privacy"
+	"cartd/internal/engine/task"
 	"cartd/internal/engine/watch"
 )
 
@@ -17,6 +18,7 @@ import (
 type (
 	holdLedger    = hold.Ledger
 	privacyLedger = privacy.Ledger
+	taskLedger    = task.Ledger
 )
 
 // fullLedger is a ledger with all optional methods.
@@ -31,6 +33,7 @@ type fullLedger struct {
 	referenceSetter
 	holdLedger
 	privacyLedger
+	taskLedger
 	watchLedger
 
 	// Without these capabilities, requests take other steps.
@@ -52,6 +55,7 @@ func completeLedger(l Ledger, now func() time.Time) fullLedger {
 		referenceSetter: optional[referenceSetter](l, basic),
 		holdLedger:      optional[holdLedger](l, basic),
 		privacyLedger:   optional[privacyLedger](l, basic),
+		taskLedger:      optional[taskLedger](l, basic),
 		watchLedger:     optional[watchLedger](l, basic),
 	}
 	_, full.storesPayments = l.(PaymentLedger)
@@ -173,6 +177,10 @@ func (basicLedger) RecordMerge(context.Context, string, string, time.Time) error
 func (basicLedger) Merges(context.Context, string) ([]privacy.Merge, error) { return nil, nil }
 
 func (basicLedger) Reminders(context.Context, string) ([]privacy.Reminder, error) { return nil, nil }
+
+func (basicLedger) Tasks(context.Context, task.Query, time.Time) (task.Page, error) {
+	return task.Page{}, nil
+}
 
 func (basicLedger) SetWatchedReference(context.Context, ID, int, string, time.Time) (Head, error) {
 	return Head{}, watch.ErrNoTable

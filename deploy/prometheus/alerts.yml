@@ -440,7 +440,8 @@ groups:
           runbook_url: docs/operations.md#nodes-differ-in-their-endpoints
 
       - alert: CartdPaymentsOverdue
-        expr: max(cartd_payment_attempts_overdue) > 0
+        # The part after "or" applies only while all nodes run 0.6.0, here and in the next rule.
+        expr: max((cartd_payment_attempts_overdue - cartd_payment_attempts_slow) or on (job, namespace) cartd_payment_attempts_overdue) > 0
         for: 15m
         labels:
           severity: warning
@@ -450,7 +451,7 @@ groups:
           runbook_url: docs/operations.md#a-payment-stays-pending
 
       - alert: CartdRefundFailing
-        expr: max(cartd_payment_refunds_oldest_owed_seconds) > 900
+        expr: max(cartd_payment_refunds_oldest_unaccepted_seconds or on (job, namespace) cartd_payment_refunds_oldest_owed_seconds) > 900
         for: 1m
         labels:
           severity: warning
@@ -458,6 +459,17 @@ groups:
           summary: "A refund keeps failing"
           description: "A shopper's payment bought nothing, and has not been refunded for {{ $value | humanizeDuration }}."
           runbook_url: docs/operations.md#a-refund-fails
+
+      - alert: CartdRefundWithheld
+        # The count is a label, so that a silence for the refunds that staff have reviewed does not hide a further one.
+        expr: count_values("refunds", max(cartd_payment_refunds_withheld) > 0)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Staff must decide on a refund"
+          description: "{{ $labels.refunds }} payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+          runbook_url: docs/operations.md#a-refund-is-withheld
 
       - alert: CartdLedgerDown
         expr: cartd_ledger_reachable == 0
@@ -522,6 +534,15 @@ groups:
           summary: "Webhooks are not being delivered"
           description: "The oldest undelivered webhook is {{ $value | humanizeDuration }} old. Retries stop after 75 hours."
           runbook_url: docs/operations.md#webhooks-are-not-delivered
+
+      - alert: CartdOrdersDropped
+        expr: cartd_webhooks_dropped_orders > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has dropped the webhooks of paid orders"
+          description: "The receiver rejected {{ $value }} orders with status 410, which ends the retries. The node's log names them."
+          runbook_url: docs/operations.md#an-order-may-not-have-arrived
 
       - alert: CartdWebhooksGivenUp
         expr: max(cartd_webhooks_given_up) > 0

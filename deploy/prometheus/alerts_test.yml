@@ -272,6 +272,89 @@ tests:
               runbook_url: docs/operations.md#a-refund-fails
       - {eval_time: 42m, alertname: CartdRefundFailing, exp_alerts: []}
 
+  - name: a refund that the provider has accepted does not fire, even beside a node of 0.6.0
+    interval: 1m
+    input_series:
+      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="old"}', values: '0+60x60'}
+      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="a"}', values: '0+60x60'}
+      - {series: 'cartd_payment_refunds_oldest_unaccepted_seconds{instance="a"}', values: '0x29 0+60x30'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: CartdRefundFailing, exp_alerts: []}
+      - eval_time: 50m
+        alertname: CartdRefundFailing
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "A refund keeps failing"
+              description: "A shopper's payment bought nothing, and has not been refunded for 20m 0s."
+              runbook_url: docs/operations.md#a-refund-fails
+
+  - name: debits in progress are not overdue, unless only nodes of 0.6.0 are left
+    interval: 1m
+    input_series:
+      - {series: 'cartd_payment_attempts_overdue{instance="old"}', values: '2x29 3x60'}
+      - {series: 'cartd_payment_attempts_overdue{instance="a"}', values: '2x29 3x29 stale'}
+      - {series: 'cartd_payment_attempts_slow{instance="a"}', values: '2x59 stale'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: CartdPaymentsOverdue, exp_alerts: []}
+      - eval_time: 50m
+        alertname: CartdPaymentsOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Payment attempts are still pending after their checkouts expired"
+              description: "1 attempts block other checkouts of their carts. Shoppers may have paid without getting an order."
+              runbook_url: docs/operations.md#a-payment-stays-pending
+      - eval_time: 80m
+        alertname: CartdPaymentsOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Payment attempts are still pending after their checkouts expired"
+              description: "3 attempts block other checkouts of their carts. Shoppers may have paid without getting an order."
+              runbook_url: docs/operations.md#a-payment-stays-pending
+
+  - name: withheld refunds fire once for all nodes, and a further one is a new alert
+    interval: 1m
+    input_series:
+      - {series: 'cartd_payment_refunds_withheld{instance="a"}', values: '1x9 2x9 0x5'}
+      - {series: 'cartd_payment_refunds_withheld{instance="b"}', values: '1x9 2x9 0x5'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: CartdRefundWithheld
+        exp_alerts:
+          - exp_labels: {severity: warning, refunds: "1"}
+            exp_annotations:
+              summary: "Staff must decide on a refund"
+              description: "1 payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+              runbook_url: docs/operations.md#a-refund-is-withheld
+      - eval_time: 15m
+        alertname: CartdRefundWithheld
+        exp_alerts:
+          - exp_labels: {severity: warning, refunds: "2"}
+            exp_annotations:
+              summary: "Staff must decide on a refund"
+              description: "2 payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+              runbook_url: docs/operations.md#a-refund-is-withheld
+      - {eval_time: 21m, alertname: CartdRefundWithheld, exp_alerts: []}
+
+  - name: a dropped order fires until its node restarts, but one that got a web page does not
+    interval: 1m
+    input_series:
+      - {series: 'cartd_webhooks_dropped_orders{instance="a"}', values: '2x9 0x5'}
+      - {series: 'cartd_webhooks_dropped_orders{instance="b"}', values: '0x15'}
+      - {series: 'cartd_webhooks_unconfirmed_orders{instance="b"}', values: '0+1x15'}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: CartdOrdersDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a has dropped the webhooks of paid orders"
+              description: "The receiver rejected 2 orders with status 410, which ends the retries. The node's log names them."
+              runbook_url: docs/operations.md#an-order-may-not-have-arrived
+      - {eval_time: 11m, alertname: CartdOrdersDropped, exp_alerts: []}
+
   - name: each double sale alerts for an hour, even if it is found before the first scrape
     interval: 1m
     input_series:

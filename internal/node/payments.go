@@ -76,11 +76,13 @@ func (n *Node) watchStatus() status.Watches {
 	if counts := n.sales.counts.Load(); counts != nil {
 		c := counts.Watches
 		w.Live, w.Owed, w.OldestOwed, w.Withheld = c.Live, c.Refunds, c.OldestRefund, c.Withheld
+		w.Processing, w.OldestUnaccepted = c.ProcessingRefunds, c.OldestUnaccepted
 	}
 	if refunds := n.sales.refunds.Load(); refunds != nil {
 		for _, r := range *refunds {
 			w.Refunds = append(w.Refunds, status.Refund{
 				Checkout: checkout.ID(r.Checkout).String(), Attempt: r.Attempt, Reference: r.Reference, Since: r.Since, Withheld: r.Withheld,
+				Processing: r.Processing,
 			})
 		}
 	}

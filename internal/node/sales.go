@@ -13,6 +13,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
+	"cartd/internal/engine/task"
 	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
@@ -176,6 +177,15 @@ func (n *Node) sendWebhooks() {
 	n.background(n.sales.webhooks.Run)
 }
 
+// ordersToCheck implements [api.Options.OrdersToCheck].
+func (s *sales) ordersToCheck() (dropped, unconfirmed task.Orders) {
+	if s.webhooks == nil {
+		return task.Orders{}, task.Orders{}
+	}
+	stats := s.webhooks.Stats()
+	return stats.DroppedOrders, stats.UnconfirmedOrders
+}
+
 // checkoutStatus returns the state of checkouts, the ledger and webhooks, or nil if the node has no ledger.
 func (n *Node) checkoutStatus() *status.Checkout {
 	s := &n.sales
@@ -201,13 +211,16 @@ func (n *Node) checkoutStatus() *status.Checkout {
 	report.Incomplete = s.auditor.loss()
 	if l := s.counts.Load(); l != nil {
 		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
-		report.Payments.Pending, report.Payments.Overdue = l.PendingPayments, l.OverduePayments
-		report.Webhooks = status.Webhooks{Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, GivenUp: l.GivenUp}
+		report.Payments.Pending, report.Payments.Overdue, report.Payments.Slow = l.PendingPayments, l.OverduePayments, l.SlowPayments
+		report.Webhooks = status.Webhooks{
+			Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, Retrying: l.Retrying, RetryCause: l.RetryCause, GivenUp: l.GivenUp,
+		}
 	}
 	if s.webhooks != nil {
 		w := s.webhooks.Stats()
 		report.Webhooks.Delivered, report.Webhooks.Failed = w.Delivered, w.Failed
-		report.Webhooks.DroppedOrders = status.DroppedOrders(w.DroppedOrders)
+		report.Webhooks.DroppedOrders = status.Orders(w.DroppedOrders)
+		report.Webhooks.UnconfirmedOrders = status.Orders(w.UnconfirmedOrders)
 	}
 	return report
 }

@@ -5,33 +5,28 @@ import (
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/engine/task"
 )
 
-// DroppedOrders counts the checkout.completed events that a sender has dropped, because the receiver responded with 410.
-type DroppedOrders struct {
-	Count  int64
-	Oldest time.Time // when the earliest of these checkouts was completed
-}
-
-// droppedOrders is a [DroppedOrders] that is safe for concurrent use.
-type droppedOrders struct {
+// orderCounter is a [task.Orders] that is safe for concurrent use.
+type orderCounter struct {
 	mu    sync.Mutex
-	total DroppedOrders
+	total task.Orders
 }
 
-func (d *droppedOrders) add(completed time.Time) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.total.Count == 0 || completed.Before(d.total.Oldest) {
-		d.total.Oldest = completed
+func (c *orderCounter) add(completed time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.total.Count == 0 || completed.Before(c.total.Oldest) {
+		c.total.Oldest = completed
 	}
-	d.total.Count++
+	c.total.Count++
 }
 
-func (d *droppedOrders) load() DroppedOrders {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.total
+func (c *orderCounter) load() task.Orders {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.total
 }
 
 // reportDropped reports an event that the receiver has rejected with 410. A shop may reject the types that it has no use

@@ -42,24 +42,24 @@ func newClient(dial func(ctx context.Context, network, address string) (net.Conn
 	}
 }
 
-// post makes one attempt to deliver an event. Its errors omit the URL, which may contain a token.
-func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
+// post makes one attempt to deliver an event, and returns the response's body. Its errors omit the URL, which may contain a token.
+func (s *Sender) post(ctx context.Context, e sqlledger.Event) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, responseTimeout, errNoResponse)
 	defer cancel()
 	request, err := s.request(ctx, e)
 	if err != nil {
-		return withoutURL(err)
+		return nil, withoutURL(err)
 	}
 	response, err := s.client.Do(request)
 	if err != nil {
-		return withoutURL(err)
+		return nil, withoutURL(err)
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // drain the body so that the connection can be reused
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse)) // the status decides, even if the body is cut off
 	if response.StatusCode/100 != 2 {
-		return statusError{response.StatusCode, response.Header.Get("Retry-After")}
+		return nil, statusError{response.StatusCode, response.Header.Get("Retry-After")}
 	}
-	return nil
+	return body, nil
 }
 
 func (s *Sender) request(ctx context.Context, e sqlledger.Event) (*http.Request, error) {

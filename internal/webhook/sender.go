@@ -15,6 +15,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/engine/task"
 )
 
 const (
@@ -48,7 +49,8 @@ type Options struct {
 // Failed includes them.
 type Stats struct {
 	Delivered, Failed, GivenUp int64
-	DroppedOrders              DroppedOrders
+	DroppedOrders              task.Orders // answered with 410
+	UnconfirmedOrders          task.Orders // answered with a web page; Delivered includes them
 }
 
 // Sender delivers the events of an outbox. Several senders may share one outbox.
@@ -58,7 +60,7 @@ type Sender struct {
 	pollEvery time.Duration
 
 	delivered, failed, givenUp        atomic.Int64
-	dropped                           droppedOrders
+	dropped, unconfirmed              orderCounter
 	logFailure, logDropped, logOutbox rate.Sometimes
 }
 
@@ -78,7 +80,7 @@ func NewSender(opts Options) *Sender {
 
 // Stats returns the sender's counters. It is safe for concurrent use.
 func (s *Sender) Stats() Stats {
-	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load()}
+	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load(), s.unconfirmed.load()}
 }
 
 // Run delivers events until ctx is done. It then aborts the attempts in flight and returns their events to the outbox.
@@ -108,12 +110,13 @@ func (s *Sender) Run(ctx context.Context) {
 }
 
 func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
-	err := s.post(ctx, e)
+	body, err := s.post(ctx, e)
 	o := sqlledger.Outcome{ID: e.ID, Lease: e.Due, Progress: e.Progress}
 	switch {
 	case err == nil:
 		s.delivered.Add(1)
 		o.Delivered = true
+		s.checkAcknowledgment(e, body)
 	case isGone(err):
 		o.Delivered = true
 		s.reportDropped(e)

@@ -15,7 +15,7 @@ func refundsFail(in *incident) {
 	s := in.site(2, append(endpoint.Args(), "--drain-time", "0s")...)
 	in.start(s)
 	p := s.Machines[0].Process
-	payCanceledCheckout := func() (checkout string) {
+	startPayment := func() (checkout string) {
 		const priced = `{"currency":"EUR","line_items":[{"sku":"MUG","unit_price":{"amount":1400,"currency":"EUR"}}]}`
 		cart := "/v1/carts/" + p.MustDo("POST", "/v1/carts", priced).Cart.ID
 		harness.Await(in.t, "a checkout opens", func() bool {
@@ -24,6 +24,10 @@ func refundsFail(in *incident) {
 			return opened.Status < http.StatusBadRequest
 		})
 		postUntil(p, http.StatusOK, checkout+"/pay", "")
+		return checkout
+	}
+	payCanceledCheckout := func() string {
+		checkout := startPayment()
 		endpoint.Report("cancel", "paid")
 		postUntil(p, http.StatusOK, checkout+"/cancel", "")
 		return checkout
@@ -37,6 +41,11 @@ func refundsFail(in *incident) {
 	s.SQL("UPDATE cartd_ledger_watches SET refund_since = refund_since - 3600000")
 	in.awaitStatus("owed to shoppers")
 	in.awaitFiring("CartdRefundFailing")
+	endpoint.Report("refund", "processing")
+	postUntil(p, http.StatusOK, checkout+"/settle", "")
+	in.awaitStatus("being processed by the provider")
+	in.awaitOK()
+	in.awaitCleared("CartdRefundFailing")
 	endpoint.Report("refund", "failed")
 	postUntil(p, http.StatusOK, checkout+"/settle", "")
 	in.awaitNoRefunds(s)
@@ -52,13 +61,25 @@ func refundsFail(in *incident) {
 	if got := endpoint.Calls("refund"); got != refunds {
 		in.t.Errorf("got %d calls for a withheld refund", got-refunds)
 	}
+	in.awaitFiring("CartdRefundWithheld")
+	endpoint.Report("cancel", "failed") // staff have refunded it
+	in.awaitNoRefunds(s)
+
+	// The drill ends with no alert firing, although this debit is overdue.
+	for _, action := range []string{"create", "status", "cancel"} {
+		endpoint.Report(action, "processing")
+	}
+	startPayment()
+	s.SQL("UPDATE cartd_ledger_reservations SET expires_at = started_at")
+	harness.Await(in.t, "the debit is overdue", func() bool { return s.Machines[0].Status().Checkout.Payments.Overdue == 1 })
 }
 
-// awaitNoRefunds waits until no node reports an owed refund. It makes the watches due, instead of waiting for their schedule.
+// awaitNoRefunds waits until no node reports an open refund. It makes the watches due, instead of waiting for their schedule.
 func (in *incident) awaitNoRefunds(s *harness.Site) {
 	in.t.Helper()
-	harness.Await(in.t, "no refund is owed", func() bool {
+	harness.Await(in.t, "no refund is open", func() bool {
 		s.SQL("UPDATE cartd_ledger_watches SET due_at = 1, quiet_since = 1 WHERE due_at IS NOT NULL")
-		return s.Machines[0].Status().Checkout.Watches.Owed == 0
+		watches := s.Machines[0].Status().Checkout.Watches
+		return watches.Owed+watches.Withheld == 0
 	})
 }

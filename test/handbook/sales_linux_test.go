@@ -107,6 +107,7 @@ func salesNeedIntervention(in *incident) {
 	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // makes the next attempt the last
 	in.awaitStatus("failed permanently")
 	a.OpenCheckout()
+	in.awaitStatus("failed and waiting for a retry")
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.awaitStatus("undelivered")
 
@@ -142,16 +143,23 @@ func salesNeedIntervention(in *incident) {
 }
 
 func orderIsDropped(in *incident) {
-	url, receiver := in.fakeService("")
+	url, receiver := in.fakeService("<html>Back soon</html>")
 	s := in.site(2, "--webhook-url", url, "--webhook-secret-file", filetest.New(in.t, "whsec_"+harness.Keygen(in.t)), "--drain-time", "0s")
 	in.start(s)
 	a, b := s.Machines[0], s.Machines[1]
+
+	a.SellAll(a.Create(1))
+	in.awaitStatus("paid orders answered with a web page")
+	in.awaitNoAlerts()
 
 	receiver.Store(http.StatusGone)
 	sale := filepath.Base(a.SellAll(a.Create(1)))
 	in.awaitStatus("paid orders dropped after a 410")
 	in.awaitText(func() string { return a.Output() + b.Output() }, "checkout_completed_"+sale)
+	in.awaitFiring("CartdOrdersDropped")
 
-	receiver.Store(http.StatusOK)
+	receiver.Store(http.StatusNoContent)
 	in.o.Start("cartd webhooks resend checkout_completed_" + sale).Succeeds()
+	a.Restart()
+	b.Restart()
 }

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/rules"
+	"cartd/internal/engine/task"
 	"cartd/internal/engine/watch"
 )
 
@@ -165,6 +166,9 @@ func TestLedgerWithoutTheWatchTable(t *testing.T) {
 
 	due, err := p.Due(t.Context(), o.Row.ExpiresAt, checkout.ID{}, 10)
 	n.Check(err)
+	tasks, err := n.l.Tasks(t.Context(), task.Query{Kind: task.RefundOwed, Limit: 10}, o.Row.ExpiresAt)
+	n.Check(err)
+	n.Equal("tasks", len(tasks.Tasks), 0)
 	refunds, err := n.l.OpenRefunds(t.Context(), 10)
 	n.Check(err)
 	n.Equal("watches", []any{due.Watches, len(n.leaseWatches(o.Row.ExpiresAt)), len(refunds), n.stats().Watches}, []any{false, 0, 0, watch.Stats{}})

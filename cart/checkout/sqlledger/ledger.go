@@ -109,6 +109,9 @@ type Stats struct {
 	Uncleared                     int64 // completed checkouts whose carts are not marked as cleared
 	OldestUnsent, OldestUncleared time.Time
 
+	Retrying   int64  // pending webhook events that have failed
+	RetryCause string // the latest error of one of them
+
 	PendingPayments int64     // payment attempts that are pending
 	OverduePayments int64     // those of them whose checkout has expired
 	OldestPayment   time.Time // when the oldest of them started
@@ -125,18 +128,20 @@ func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 	result := l.retained.stats()
 	now := time.Now()
 	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), withLapses(Args{"now": millis(now)}, now), `SELECT * FROM
-		(SELECT count(*), min(occurred_at) FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
+		(SELECT count(nullif(tries, 0)), max(CASE WHEN tries > 0 THEN failure END), count(*), min(occurred_at)
+			FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
 		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
 		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared,
 		(SELECT count(DISTINCT checkout), count(DISTINCT CASE WHEN expires_at <= @now THEN checkout END), min(started_at),
 			count(DISTINCT CASE WHEN expires_at <= @now AND `+isForProcessing+` THEN checkout END)
 			FROM cartd_ledger_reservations WHERE `+isUnlapsed+`) AS payments, `+countWatches)
 	for _, r := range rows {
-		result.Unsent, result.OldestUnsent, result.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
-		result.Uncleared, result.OldestUncleared = as[int64](r[3]), asTime(r[4])
-		result.PendingPayments, result.OverduePayments, result.OldestPayment = as[int64](r[5]), as[int64](r[6]), asTime(r[7])
-		result.SlowPayments = as[int64](r[8])
-		result.Watches = asWatchStats(r[9:])
+		result.Retrying, result.RetryCause = as[int64](r[0]), as[string](r[1])
+		result.Unsent, result.OldestUnsent, result.GivenUp = as[int64](r[2]), asTime(r[3]), as[int64](r[4])
+		result.Uncleared, result.OldestUncleared = as[int64](r[5]), asTime(r[6])
+		result.PendingPayments, result.OverduePayments, result.OldestPayment = as[int64](r[7]), as[int64](r[8]), asTime(r[9])
+		result.SlowPayments = as[int64](r[10])
+		result.Watches = asWatchStats(r[11:])
 	}
 	return result, err
 }

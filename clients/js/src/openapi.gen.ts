@@ -935,6 +935,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/tasks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List undelivered orders and open refunds
+         * @description Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
+         *     its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+         *
+         *     Requires an API key with the `support` or `admin` scope.
+         */
+        get: operations["ListTasks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me/cart": {
         parameters: {
             query?: never;
@@ -1956,7 +1979,7 @@ export interface components {
         PaymentState: "pending" | "completed" | "failed" | "cancelled" | "expired";
         /**
          * @description A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-         *     `idempotency_key`, `reference` or `managed`.
+         *     `idempotency_key`, `reference`, `managed` or `processing`.
          */
         Payment: {
             /** @description The number of the attempt, starting at 1. */
@@ -1970,6 +1993,8 @@ export interface components {
             started_at: string;
             /** @description `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent. */
             managed?: boolean;
+            /** @description `true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent. */
+            processing?: boolean;
         };
         /** @description One attempt to collect a checkout's total. */
         PaymentAttempt: {
@@ -1987,6 +2012,8 @@ export interface components {
             started_at: string | null;
             /** @description `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent. */
             managed?: boolean;
+            /** @description `true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent. */
+            processing?: boolean;
             total: components["schemas"]["Money"];
         };
         /** @description The parameters for paying for a checkout. `null` is the same as omitting a field. */
@@ -2036,6 +2063,58 @@ export interface components {
             checkouts: components["schemas"]["Checkout"][];
             /** @description The `cursor` for the next page, or `null` on the last page. */
             next_cursor: string | null;
+        };
+        /** @description An order or a refund that needs the attention of staff. */
+        Task: {
+            /**
+             * @description The reason for the task. Later releases may add kinds.
+             *
+             *     - `order_undelivered`: the order's `checkout.completed` webhook has failed, or has waited for a minute.
+             *     - `refund_owed`: a payment bought nothing, and the provider has not accepted its refund.
+             *     - `refund_processing`: the provider has accepted the refund, and has not finished it.
+             *     - `refund_withheld`: the payment may have bought an order, so staff must decide on its refund.
+             */
+            kind: string;
+            /** @description The checkout. That of a refund may have been erased or lost. */
+            checkout_id: string;
+            /** @description The checkout's `order_id`, or `null`. */
+            order_id: string | null;
+            /**
+             * Format: date-time
+             * @description When the order was completed, or the refund became due.
+             */
+            since: string;
+            /** @description The payment attempt of a refund. */
+            attempt?: number;
+            /** @description The provider's ID for the payment of a refund. */
+            reference?: string;
+            /** @description Why the latest delivery of an order failed. */
+            error?: string;
+        };
+        /**
+         * @description A page of tasks. The ledger does not record two further cases, so the responding node counts those that it has seen
+         *     since it started. `dropped_orders` got status 410 in response to their webhooks. `unconfirmed_orders` got a web page
+         *     with a 2xx status, such as a bot check.
+         */
+        TaskList: {
+            tasks: components["schemas"]["Task"][];
+            /** @description The `cursor` for the next page, or `null` on the last page. */
+            next_cursor: string | null;
+            /** @description The number of tasks of each kind that has any, regardless of the parameters. */
+            counts: {
+                [key: string]: number;
+            };
+            dropped_orders: components["schemas"]["OrderCount"];
+            unconfirmed_orders: components["schemas"]["OrderCount"];
+        };
+        /** @description A number of orders that may not have reached the shop. */
+        OrderCount: {
+            count: number;
+            /**
+             * Format: date-time
+             * @description When the earliest was completed, or `null` if there is none.
+             */
+            oldest: string | null;
         };
         /** @description The parameters for creating a guest cart. */
         CartCreate: {
@@ -5862,6 +5941,59 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["SalesLimitList"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    ListTasks: {
+        parameters: {
+            query?: {
+                /**
+                 * @description Only tasks of this kind.
+                 * @example refund_withheld
+                 */
+                kind?: "order_undelivered" | "refund_owed" | "refund_processing" | "refund_withheld";
+                /**
+                 * @description The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page.
+                 * @example AAABl0Qx3sCneeTSYnVFnq5jDx1OrYtsXq0R9g
+                 */
+                cursor?: components["parameters"]["Cursor"];
+                /**
+                 * @description The maximum number of results to return.
+                 * @example 50
+                 */
+                limit?: components["parameters"]["PageLimit"];
+            };
+            header?: {
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of tasks. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TaskList"];
                 };
             };
             400: components["responses"]["Malformed"];

@@ -121,6 +121,7 @@ var (
 	mPaymentsPending = describe("payment_attempts_pending", "Payment attempts in the ledger that are pending.")
 	mPaymentsOverdue = describe("payment_attempts_overdue",
 		"Payment attempts in the ledger that are pending although their checkout has expired.")
+	mPaymentsSlow = describe("payment_attempts_slow", "Overdue payment attempts that the provider is processing, such as direct debits.")
 
 	mWatches         = describe("payment_watches", "Payments of the payment endpoint that the nodes still check.")
 	mRefunds         = describe("payment_refunds_total", "Refunds that this node made, failed to make, or left to staff, by result.", "result")
@@ -128,10 +129,16 @@ var (
 	mRefundsOldest   = describe("payment_refunds_oldest_owed_seconds", "Age of the oldest refund that is owed.")
 	mRefundsWithheld = describe("payment_refunds_withheld", "Refunds in the ledger that are left to staff, because their sales may have been lost.")
 
+	mRefundsProcessing = describe("payment_refunds_processing", "Owed refunds that the provider has accepted.")
+	mRefundsUnaccepted = describe("payment_refunds_oldest_unaccepted_seconds", "Age of the oldest owed refund that the provider has not accepted.")
+
 	mWebhooksUnsent  = describe("webhooks_unsent", "Webhooks in the ledger that are waiting for delivery.")
 	mWebhooksOldest  = describe("webhooks_oldest_unsent_seconds", "Age of the oldest webhook that is waiting for delivery.")
 	mWebhooksGivenUp = describe("webhooks_given_up", "Undelivered webhooks in the ledger that are no longer retried.")
 	mWebhookTries    = describe("webhook_tries_total", "Webhook delivery attempts by this node, by outcome.", "outcome")
+
+	mOrdersDropped     = describe("webhooks_dropped_orders", "Paid orders whose webhooks this process has dropped after status 410.")
+	mOrdersUnconfirmed = describe("webhooks_unconfirmed_orders", "Paid orders for whose webhooks this process got a web page with status 2xx.")
 
 	mPayloadsRefused  = describe("payloads_refused_total", "Changes from peers that were rejected, by reason.", "reason")
 	mPayloadsRepeated = describe("payloads_repeated_total", "Changes from peers that this node already had.")

@@ -294,6 +294,7 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.counter(mCheckoutsRefused, float64(p.Blocked), "payment-pending")
 	e.gauge(mPaymentsPending, float64(p.Pending))
 	e.gauge(mPaymentsOverdue, float64(p.Overdue))
+	e.gauge(mPaymentsSlow, float64(p.Slow))
 	e.watches(c.Watches)
 
 	w := c.Webhooks
@@ -302,6 +303,8 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.gauge(mWebhooksGivenUp, float64(w.GivenUp))
 	e.counter(mWebhookTries, float64(w.Delivered), "delivered")
 	e.counter(mWebhookTries, float64(w.Failed), "failed")
+	e.gauge(mOrdersDropped, float64(w.DroppedOrders.Count))
+	e.gauge(mOrdersUnconfirmed, float64(w.UnconfirmedOrders.Count))
 }
 
 func (e emitter) watches(w status.Watches) {
@@ -311,6 +314,8 @@ func (e emitter) watches(w status.Watches) {
 	e.counter(mRefunds, float64(w.RefundsWithheld), "withheld")
 	e.gauge(mRefundsOwed, float64(w.Owed))
 	e.gauge(mRefundsOldest, secondsSince(w.OldestOwed))
+	e.gauge(mRefundsProcessing, float64(w.Processing))
+	e.gauge(mRefundsUnaccepted, secondsSince(w.UnacceptedSince()))
 	e.gauge(mRefundsWithheld, float64(w.Withheld))
 }
 

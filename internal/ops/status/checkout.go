@@ -3,11 +3,7 @@ package status
 import (
 	"cmp"
 	"slices"
-	"time"
 )
-
-// lateWebhook is the age at which an undelivered webhook is reported. By then it has failed three times.
-const lateWebhook = 10 * time.Minute
 
 // Checkout is the status of a node's checkouts and its ledger.
 type Checkout struct {
@@ -51,18 +47,8 @@ type Payments struct {
 
 	// The attempts in the ledger, which all nodes share.
 	Pending int64 `json:"pending"`
-	Overdue int64 `json:"overdue"` // pending, although the checkout has expired
-}
-
-// Webhooks is the status of the outbox, which all nodes share, and of this node's delivery attempts.
-type Webhooks struct {
-	Unsent       int64     `json:"unsent"`
-	OldestUnsent time.Time `json:"oldest_unsent,omitzero"`
-	GivenUp      int64     `json:"given_up"`
-	Delivered    int64     `json:"delivered"`
-	Failed       int64     `json:"failed"`
-
-	DroppedOrders DroppedOrders `json:"dropped_orders,omitzero"`
+	Overdue int64 `json:"overdue"`        // pending, although the checkout has expired
+	Slow    int64 `json:"slow,omitempty"` // overdue attempts that the provider is processing, such as direct debits
 }
 
 // Unserved returns the reason why checkout is unavailable, or "" if it is available or c is nil.
@@ -111,15 +97,9 @@ func (all *findings) checkout(doc *Document) {
 	if c.Uncleared > 0 {
 		all.add(OK, "sales", "completed but not yet cleared from their carts: %d", c.Uncleared)
 	}
-	if n := c.Payments.Overdue; n > 0 {
+	if n := c.Payments.Overdue - c.Payments.Slow; n > 0 {
 		all.add(OK, "payments", "attempts still pending after their checkout expired: %d", n)
 	}
 	all.watches(doc, c.Watches)
-	if w := c.Webhooks; w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
-		all.add(OK, "webhooks", "undelivered: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
-	}
-	if n := c.Webhooks.GivenUp; n > 0 {
-		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", n)
-	}
-	all.droppedOrders(c.Webhooks.DroppedOrders)
+	all.webhooks(doc, c.Webhooks)
 }

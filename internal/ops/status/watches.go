@@ -26,24 +26,39 @@ type Watches struct {
 	OldestOwed time.Time `json:"oldest_owed,omitzero"`
 	Withheld   int64     `json:"withheld"`               // refunds that are left to staff
 	Refunds    []Refund  `json:"open_refunds,omitempty"` // the oldest of those that are owed or withheld
+
+	Processing       int64     `json:"processing,omitempty"`       // owed refunds that the provider has accepted
+	OldestUnaccepted time.Time `json:"oldest_unaccepted,omitzero"` // of the other owed refunds
+}
+
+// UnacceptedSince returns when the oldest refund that the provider has not accepted became due, or zero if there is none.
+func (w Watches) UnacceptedSince() time.Time {
+	if w.Processing == 0 { // release 0.6.0 reports only this time
+		return w.OldestOwed
+	}
+	return w.OldestUnaccepted
 }
 
 // Refund describes a payment that took money, but has no order.
 type Refund struct {
-	Checkout  string    `json:"checkout_id"`
-	Attempt   int       `json:"attempt"`
-	Reference string    `json:"reference"`
-	Since     time.Time `json:"since"`
-	Withheld  bool      `json:"withheld,omitempty"`
+	Checkout   string    `json:"checkout_id"`
+	Attempt    int       `json:"attempt"`
+	Reference  string    `json:"reference"`
+	Since      time.Time `json:"since"`
+	Withheld   bool      `json:"withheld,omitempty"`
+	Processing bool      `json:"processing,omitempty"`
 }
 
 func (all *findings) watches(doc *Document, w Watches) {
 	if w.Live > 0 && !w.HasEndpoint { // OK, because other nodes may check them
 		all.add(OK, "payments", "watched payments: %d; this node cannot end them, because it lacks --%s", w.Live, PaymentURL)
 	}
-	if w.Owed > 0 && doc.since(w.OldestOwed) > lateRefund {
+	if unaccepted := w.Owed - w.Processing; unaccepted > 0 && doc.since(w.UnacceptedSince()) > lateRefund {
 		all.add(AtRisk, "refunds", "owed to shoppers: %d, the oldest for %s; fix the payment endpoint's refund, or refund them at the provider",
-			w.Owed, doc.age(w.OldestOwed))
+			unaccepted, doc.age(w.UnacceptedSince()))
+	}
+	if w.Processing > 0 {
+		all.add(OK, "refunds", "being processed by the provider: %d", w.Processing)
 	}
 	if w.Withheld == 0 {
 		return

@@ -14,7 +14,9 @@ func TestWatchFindings(t *testing.T) {
 		{Checkout: "owed", Attempt: 1, Reference: "cs_2"},
 		{Checkout: "second", Attempt: 1, Reference: "cs_3", Withheld: true},
 	}
+	hourAgo := now.Add(-time.Hour)
 	const (
+		accepted = "ok: being processed by the provider: 1"
 		withheld = "ok: withheld, because they may have paid for orders"
 		first    = `ok: withheld: checkout first, attempt 2, reference "cs_1"`
 		second   = `ok: withheld: checkout second, attempt 1, reference "cs_3"`
@@ -29,6 +31,15 @@ func TestWatchFindings(t *testing.T) {
 		"a new refund":    {Watches{HasEndpoint: true, Owed: 1, OldestOwed: now.Add(-time.Minute)}, nil},
 		"a late refund":   {Watches{HasEndpoint: true, Owed: 2, OldestOwed: now.Add(-7 * time.Minute)}, []string{"at risk: owed to shoppers: 2"}},
 		"withheld":        {Watches{HasEndpoint: true, Withheld: 2, Refunds: refunds}, []string{withheld, first, second}},
+		"accepted":        {Watches{Owed: 1, OldestOwed: hourAgo, Processing: 1}, []string{accepted}},
+		"accepted and new": {
+			Watches{Owed: 2, OldestOwed: hourAgo, Processing: 1, OldestUnaccepted: now.Add(-time.Minute)},
+			[]string{accepted},
+		},
+		"accepted and late": {
+			Watches{Owed: 3, OldestOwed: hourAgo, Processing: 1, OldestUnaccepted: now.Add(-7 * time.Minute)},
+			[]string{"at risk: owed to shoppers: 2, the oldest for 7", accepted},
+		},
 		"many withheld": {
 			Watches{HasEndpoint: true, Withheld: 9, Refunds: refunds},
 			[]string{withheld, first, second, "ok: withheld, but not listed here: 7"},
@@ -40,6 +51,18 @@ func TestWatchFindings(t *testing.T) {
 		if !slices.EqualFunc(got, c.want, func(f Finding, want string) bool { return strings.HasPrefix(f.Level.String()+": "+f.Says, want) }) {
 			t.Errorf("%s: got %v, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestSlowPaymentsAreNotOverdue(t *testing.T) {
+	doc := healthy()
+	doc.Checkout = &Checkout{Payments: Payments{Overdue: 2, Slow: 2}}
+	if got := Judge(doc); len(got) > 0 {
+		t.Errorf("got %v with only slow payments", got)
+	}
+	doc.Checkout.Payments.Overdue++
+	if got := Judge(doc); len(got) != 1 || !strings.HasSuffix(got[0].Says, "expired: 1") {
+		t.Errorf("got %v with one other payment", got)
 	}
 }
 

@@ -2,18 +2,50 @@ package status
 
 import "time"
 
-// DroppedOrders counts the checkout.completed webhooks that this node has dropped since startup, because the receiver
-// responded with 410.
-type DroppedOrders struct {
+// lateWebhook is the age at which an undelivered webhook is reported, even if no node has tried to send it.
+const lateWebhook = 10 * time.Minute
+
+// Webhooks is the status of the outbox, which all nodes share, and of this node's delivery attempts.
+type Webhooks struct {
+	Unsent       int64     `json:"unsent"`
+	OldestUnsent time.Time `json:"oldest_unsent,omitzero"`
+	Retrying     int64     `json:"retrying,omitempty"`    // unsent webhooks that have failed
+	RetryCause   string    `json:"retry_cause,omitempty"` // the latest error of one of them
+	GivenUp      int64     `json:"given_up"`
+
+	// Counters of this node since startup.
+	Delivered         int64  `json:"delivered"`
+	Failed            int64  `json:"failed"`
+	DroppedOrders     Orders `json:"dropped_orders,omitzero"`     // answered with 410
+	UnconfirmedOrders Orders `json:"unconfirmed_orders,omitzero"` // answered with a web page and status 2xx
+}
+
+// Orders counts checkout.completed webhooks.
+type Orders struct {
 	Count  int64     `json:"count"`
 	Oldest time.Time `json:"oldest"` // when the earliest of these checkouts was completed
 }
 
-// droppedOrders says how to get the orders. The finding is OK, because they are still in the ledger.
-func (all *findings) droppedOrders(d DroppedOrders) {
-	if d.Count == 0 {
-		return
+// remedy says how to get the orders.
+func (o Orders) remedy() string {
+	return "see cartd checkouts list --completed-from " + o.Oldest.UTC().Format(time.RFC3339) + ", or resend the ids in the log"
+}
+
+// webhooks adds findings that are all OK, because the orders are still in the ledger.
+func (all *findings) webhooks(doc *Document, w Webhooks) {
+	if w.Retrying > 0 {
+		all.add(OK, "webhooks", "failed and waiting for a retry: %d (%s); see cartd webhooks list", w.Retrying, w.RetryCause)
 	}
-	all.add(OK, "webhooks", "paid orders dropped after a 410: %d; see cartd checkouts list --completed-from %s, or resend the ids in the log",
-		d.Count, d.Oldest.UTC().Format(time.RFC3339))
+	if w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
+		all.add(OK, "webhooks", "undelivered: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
+	}
+	if w.GivenUp > 0 {
+		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", w.GivenUp)
+	}
+	if o := w.DroppedOrders; o.Count > 0 {
+		all.add(OK, "webhooks", "paid orders dropped after a 410: %d; %s", o.Count, o.remedy())
+	}
+	if o := w.UnconfirmedOrders; o.Count > 0 {
+		all.add(OK, "webhooks", "paid orders answered with a web page: %d; check that they arrived: %s", o.Count, o.remedy())
+	}
 }

@@ -5,8 +5,9 @@ import { signal } from '../vendor/signals.js';
 import { inDemo, Problem, problemOf, read, trusted } from '../lib/api.js';
 import { pauseAtLeast } from '../lib/wait.js';
 
-/** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
+/** @import { Cart, Checkout, components } from '../vendor/cartd-client.js' */
 /** @typedef {Record<string, string>} Query */
+/** @typedef {{ carts: Cart, checkouts: Checkout, tasks: components['schemas']['Task'] }} Items the items of each list */
 
 /** The signed-in agent, or null. With --dev, no key is needed. */
 export const session = signal(trusted ? { key: '', isAdmin: true } : null);
@@ -103,11 +104,11 @@ export function unsearchedNotice(/** @type {Headers} */ headers) {
 
 /**
  * Reads a list from `cursor` on, until it has enough items or ends. Any page may be empty.
- * @template {'carts' | 'checkouts'} Name
+ * @template {keyof Items} Name
  * @param {Name} name
  * @param {Query} filters
- * @param {{ signal?: AbortSignal, cursor?: string, enough?: number, keep?: (item: Cart | Checkout) => boolean }} options
- * @returns {Promise<{ items: { carts: Cart, checkouts: Checkout }[Name][], cursor: string, unsearched: string }>} the cursor is
+ * @param {{ signal?: AbortSignal, cursor?: string, enough?: number, keep?: (item: Items[Name]) => boolean }} options
+ * @returns {Promise<{ items: Items[Name][], cursor: string, unsearched: string }>} the cursor is
  *   empty at the end; `unsearched` is the first {@link unsearchedNotice} of any page
  */
 export async function list(name, filters, { signal, cursor = '', enough = Infinity, keep = () => true }) {

@@ -7,7 +7,7 @@ import { request, session } from './api.js';
 import { lineRow, Metadata, Shopper } from './contents.js';
 import { EraseCheckout } from './erase-checkout.js';
 import { useLoad } from './loading.js';
-import { amount, Facts, Heading, isStuck, link, Section, status, text, time } from './parts.js';
+import { amount, Facts, Heading, isOverdue, link, Section, status, text, time } from './parts.js';
 import { StuckPayment } from './stuck-payment.js';
 import { Table } from './tables.js';
 
@@ -35,7 +35,7 @@ function Details(/** @type {{ checkout: Checkout }} */ { checkout }) {
   };
   const holds = checkout.holds?.map(({ key, quantity, limit }) => ({ Key: text(key) || 'Erased', Quantity: quantity, Limit: limit }));
   return html`
-    ${isStuck(checkout) && html`<${StuckPayment} checkout=${checkout} payment=${checkout.payment} />`}
+    ${isOverdue(checkout) && html`<${StuckPayment} checkout=${checkout} payment=${checkout.payment} />`}
     <div class="record">
       <div>
         <${Section} title="Lines">
@@ -60,16 +60,16 @@ function Payments(/** @type {{ checkout: Checkout }} */ { checkout }) {
   if (!payment) return html`<p class="hint">No payment attempt was started.</p>`;
 
   const newestFirst = [payment, ...others].sort((a, b) => b.attempt - a.attempt);
-  const rows = newestFirst.map(({ attempt, reference, started_at, state, managed }) => ({
+  const rows = newestFirst.map(({ attempt, reference, started_at, state, managed, processing }) => ({
     Attempt: managed ? `${attempt} (managed)` : attempt,
     Reference: html`<code>${text(reference)}</code>`,
     Started: time(started_at),
-    State: status(state),
+    State: status(processing ? 'processing' : state),
   }));
-  const isPaying = checkout.state === 'open' && payment.state === 'pending';
+  const isPaying = checkout.state === 'open' && payment.state === 'pending' && !payment.processing;
   const hasManaged = newestFirst.some(({ managed }) => managed);
   return html`
     <${Table} rows=${rows} />
-    ${hasManaged && html`<p class="hint">cartd completes, cancels or refunds a managed payment by itself.</p>`}
+    ${hasManaged && html`<p class="hint">cartd completes, cancels or refunds a managed payment by itself. If it withholds a refund, the first page says so.</p>`}
     ${isPaying && html`<p class="hint">The shopper may still be paying. You can end this payment after ${time(checkout.expires_at)}.</p>`}`;
 }

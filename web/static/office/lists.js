@@ -1,48 +1,17 @@
 // @ts-check
 // The lists of recent orders, stuck payments and abandoned carts.
-import { useMemo, useState } from '../vendor/hooks.js';
+import { useMemo } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';
 import { counted, listed, money } from '../lib/format.js';
-import { list } from './api.js';
-import { Failure, useAction, useLoad } from './loading.js';
-import { amount, Heading, link, text, time } from './parts.js';
+import { PagedTable } from './paged-table.js';
+import { amount, Heading, isStuck, link, text, time } from './parts.js';
 import { refresh } from './route.js';
 import { toBuy } from './saved.js';
-import { cartRow, shopper, Table } from './tables.js';
+import { cartRow, shopper } from './tables.js';
+import { Tasks } from './tasks.js';
 
 /** @import { Cart, Checkout } from '../vendor/cartd-client.js' */
-/** @import { Query } from './api.js' */
-/** @import { Row } from './tables.js' */
-
-/** The least number of rows to show at a time, if the list has that many. */
-const enough = 50;
-
-/**
- * A table that grows with each click on "Show more".
- * @param {object} props
- * @param {'carts' | 'checkouts'} props.name
- * @param {Query} props.filters
- * @param {(item: Cart | Checkout) => boolean} [props.keep]
- * @param {(item: Cart | Checkout) => Row} props.row
- * @param {(items: (Cart | Checkout)[]) => string} [props.summary]
- * @param {string} props.empty the text for an empty list
- */
-function PagedTable({ name, filters, keep, row, summary, empty }) {
-  const { value: first, placeholder } = useLoad((signal) => list(name, filters, { signal, enough, keep }));
-  const [later, setLater] = useState(/** @type {NonNullable<typeof first>[]} */ ([]));
-  const cursor = (later.at(-1) ?? first)?.cursor;
-  const more = useAction(async () => setLater([...later, await list(name, filters, { cursor, enough, keep })]));
-  if (!first) return placeholder;
-
-  const items = [first, ...later].flatMap((page) => page.items);
-  if (items.length === 0) return html`<p class="nothing">${empty}</p>`;
-  return html`
-    ${summary && html`<p class="callout"><strong>${summary(items)}${cursor && ' so far'}</strong></p>`}
-    <${Table} rows=${items.map(row)} />
-    <${Failure} error=${more.error} />
-    ${cursor && html`<button class="more" aria-disabled=${more.busy} onClick=${more.run}>Show more</button>`}`;
-}
 
 const Refresh = () => html`<button onClick=${() => refresh()}>Refresh</button>`;
 
@@ -58,6 +27,7 @@ export function RecentOrders() {
   });
   return html`
     <${Heading} title="Recent orders" about="Completed checkouts, newest first."><${Refresh} /><//>
+    <${Tasks} />
     <${PagedTable} name="checkouts" filters=${filters} row=${row} empty="No orders yet." />`;
 }
 
@@ -70,9 +40,10 @@ export function StuckPayments() {
     Reference: html`<code>${text(checkout.payment?.reference)}</code>`,
     Total: amount(checkout.total),
   });
+  const about = 'These checkouts expired during a payment. Each blocks its cart. Payments that the provider is processing are not listed.';
   return html`
-    <${Heading} title="Stuck payments" about="These checkouts expired during a payment. Each blocks its cart."><${Refresh} /><//>
-    <${PagedTable} name="checkouts" filters=${filters} row=${row} empty="No payment is stuck." />`;
+    <${Heading} title="Stuck payments" about=${about}><${Refresh} /><//>
+    <${PagedTable} name="checkouts" filters=${filters} keep=${isStuck} row=${row} empty="No payment is stuck." />`;
 }
 
 /** @type {Record<string, { minHours: number, maxHours?: number }>} */

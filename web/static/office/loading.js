@@ -12,7 +12,7 @@ export const Failure = (/** @type {{ error?: Error }} */ { error }) => error && 
  * Calls `load` when the component mounts, and aborts it on unmount. Until there is a `value`, show the `placeholder`.
  * @template T
  * @param {(signal: AbortSignal) => Promise<T>} load
- * @returns {{ value?: T, placeholder: ComponentChildren }}
+ * @returns {{ value?: T, error?: Error, placeholder: ComponentChildren }}
  */
 export function useLoad(load) {
   const [{ value, error }, setResult] = useState(/** @type {{ value?: T, error?: Error }} */ ({}));
@@ -29,7 +29,7 @@ export function useLoad(load) {
   const placeholder = error
     ? html`<div class="callout warning"><${Failure} error=${error} /><button onClick=${retry}>Try again</button></div>`
     : html`<p class="hint">Loading…</p>`;
-  return { value, placeholder };
+  return { value, error, placeholder };
 }
 
 const refreshInterval = 2000; // in ms

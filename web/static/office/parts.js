@@ -24,9 +24,16 @@ export const link = (/** @type {'cart' | 'checkout'} */ view, /** @type {string 
 /** Shows the state of a cart, checkout or payment. */
 export const status = (/** @type {string} */ state) => html`<span class="state" data-state=${state}>${state === 'cancelled' ? 'Canceled' : capital(state)}</span>`;
 
-export const isStuck = (/** @type {Checkout} */ { state, payment }) => state === 'expired' && payment?.state === 'pending';
+/** Reports whether a checkout has expired during its payment. */
+export const isOverdue = (/** @type {Checkout} */ { state, payment }) => state === 'expired' && payment?.state === 'pending';
 
-export const checkoutStatus = (/** @type {Checkout} */ checkout) => status(isStuck(checkout) ? 'stuck' : checkout.state);
+/** A payment that the provider is processing, such as a direct debit, is expected to outlast its checkout. */
+export const isStuck = (/** @type {Checkout} */ checkout) => isOverdue(checkout) && !checkout.payment?.processing;
+
+export function checkoutStatus(/** @type {Checkout} */ checkout) {
+  if (checkout.payment?.processing) return status('processing');
+  return status(isStuck(checkout) ? 'stuck' : checkout.state);
+}
 
 /**
  * A view's heading, with controls beside it. It takes the focus, so that screen readers announce the new view.

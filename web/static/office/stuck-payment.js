@@ -12,11 +12,18 @@ import { refresh } from './route.js';
 
 export function StuckPayment(/** @type {Props} */ props) {
   const [isOpen, setOpen] = useState(false);
-  return html`
+  const stuck = html`
     <div class="callout warning">
       <p><strong>This payment is stuck.</strong> The checkout expired before a result arrived, and the shopper cannot pay again.</p>
       <button class="primary" onClick=${() => setOpen(true)}>Resolve…</button>
-    </div>
+    </div>`;
+  const processing = html`
+    <div class="callout">
+      <p><strong>The provider is processing this payment.</strong> A direct debit takes days. cartd places the order once it is paid.</p>
+      <button class="quiet" onClick=${() => setOpen(true)}>End it anyway…</button>
+    </div>`;
+  return html`
+    ${props.payment.processing ? processing : stuck}
     ${isOpen && html`<${Dialog} title="End this payment?" onClose=${() => setOpen(false)}><${Confirmation} ...${props} /><//>`}`;
 }
 
