@@ -132,6 +132,8 @@ func figures(t *testing.T) []figure {
 		{"the oldest has waited {5 minutes}", "internal/ops/status", "lateRefund"},
 		{"keep trying, at least every {10 minutes}", "internal/engine/watch", "MaxInterval"},
 		{"listing a payment after {30 days}", "internal/engine/payment", "ReviewPeriod"},
+		{"keeps its units for only {7 days}", "cart/checkout", "LatePayment"},
+		{"in a copy that is over {7 days}", "cart/checkout", "LatePayment"},
 		{"get a summary every {10 s}", "internal/engine/overload", "summaryInterval"},
 		{"lost more than {a minute} before", "internal/node", "zoneLossWindow"},
 		{"was idle for {48 hours}", "cart/rules", "RetryWindow"},
