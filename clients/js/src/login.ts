@@ -7,7 +7,7 @@ import type { Options } from './client.js';
 import { loggedOut, moveTo, peek, requestInit, type HeaderMap, type Identity } from './identity.js';
 import { openTimeout } from './open.js';
 import { editsOf, leaveCart, nextRound, pendingOf, reject, type Change, type State } from './queue.js';
-import { baseURL, closed, errorOf } from './request.js';
+import { baseURL, closed, errorOf, jsonResponse } from './request.js';
 import { keepInOrder } from './saved.js';
 import type { Tab } from './tab.js';
 import type { Cart, Fetch, MergeReport, Problem } from './types.js';
@@ -114,7 +114,7 @@ export class Login implements Identity {
     const state = await this.#tab.access();
     const customer = await this.#credentials();
     // Hide a customer cart from the browser's next user, even if cartd is unreachable or would still return it.
-    if (this.#options.credentials && belongsToAnother(state, customer)) return Response.json(loggedOut, { status: 404 });
+    if (this.#options.credentials && belongsToAnother(state, customer)) return jsonResponse(loggedOut, { status: 404 });
     if (!customer) return this.#send(url, init);
 
     const response = await this.#asCustomer(url, init, customer, state);

@@ -1,6 +1,7 @@
 // Avoids downloading a long cart after every change. It requests only the changed lines and rebuilds the full cart, so
 // the sender always sees full carts.
 import type { State } from './queue.js';
+import { jsonResponse } from './request.js';
 import type { Cart, CurrentLine, Fetch } from './types.js';
 
 /** The number of lines from which minimal responses are worthwhile. */
@@ -35,6 +36,6 @@ export function minimal(send: Fetch, stored: () => Promise<State | undefined>): 
     if (!response.ok) return response;
     // Detect a minimal response by its body, because a proxy may not expose Preference-Applied.
     const body = await response.json();
-    return Response.json(body.cart?.removed_line_item_ids ? { ...body, cart: complete(lines, body.cart) } : body, { headers: response.headers });
+    return jsonResponse(body.cart?.removed_line_item_ids ? { ...body, cart: complete(lines, body.cart) } : body, { headers: response.headers });
   };
 }

@@ -1,6 +1,6 @@
 // Adapts a client to an overloaded node, which refuses reads first, then writes and quotes, and checkouts last.
 import { peek, type Identity } from './identity.js';
-import { errorOf, isOverload, retryAfterOf, type Failure } from './request.js';
+import { errorOf, isOverload, jsonResponse, retryAfterOf, type Failure } from './request.js';
 import type { Tab } from './tab.js';
 import type { Fetch, Problem } from './types.js';
 
@@ -32,7 +32,7 @@ export class Overload {
     const wait = ((await this.tab.access()).retryAt?.[kind] ?? 0) - Date.now();
     const waits = wait > 0 && wait <= maxSharedWait;
     if (!other) this.#refusal = undefined;
-    const response = waits ? Response.json(overloaded, { status: 503, headers: { 'Retry-After': `${wait / 1000}` } }) : await this.#send(url, init);
+    const response = waits ? jsonResponse(overloaded, { status: 503, headers: { 'Retry-After': `${wait / 1000}` } }) : await this.#send(url, init);
     const problem = response.status === 503 ? await peek(response) : undefined;
     if (!isOverload(problem)) return response;
 

@@ -53,6 +53,9 @@ export const requester = (url: Address, send?: Fetch) => ({ method, key, path = 
 export const bodyOf = async (response: Response) =>
   (await response.json().catch(() => {})) ?? { status: response.status, detail: `HTTP ${response.status}` };
 
+/** Replaces `Response.json`, which Safari 16 lacks. Only the client reads the response, so it needs no content type. */
+export const jsonResponse = (body: object, init: ResponseInit) => new Response(JSON.stringify(body), init);
+
 export const contextOf = (response: Response) => response.headers.get('Cart-Context') ?? '';
 
 /** Returns the response's `Retry-After` in ms, or 0 if it has none. */

@@ -3,7 +3,7 @@ import type { CartClient } from './client.js';
 import { peek } from './identity.js';
 import { sameIds, selectedIds, selectionIgnored, selectLines, type LineFilter } from './lines.js';
 import { createQuotes } from './quote.js';
-import type { Requester } from './request.js';
+import { jsonResponse, type Requester } from './request.js';
 import type { Cart, CurrentCart, Quote } from './types.js';
 
 export interface QuoteOptions {
@@ -22,7 +22,7 @@ export function createSelection(filter: LineFilter | undefined, client: CartClie
     const response = await request({ ...quoteRequest, body: { line_item_ids } });
     const { quote } = await peek(response);
     const ignored = response.ok && quote && !sameIds(quote.line_item_ids, line_item_ids);
-    return ignored ? Response.json(selectionIgnored, { status: selectionIgnored.status }) : response;
+    return ignored ? jsonResponse(selectionIgnored, { status: selectionIgnored.status }) : response;
   };
 
   const ids = () => selectedIds(client.current, filter);

@@ -2,12 +2,12 @@
 //
 // Every tab has a sender, so the queue keeps draining if a tab dies. The lock only avoids duplicate requests and is not
 // needed for correctness: operation ids make each command count once, and only the first response in a round is stored.
+import { withSenderLock } from './locks.js';
 import {
   acknowledge, attachCart, cartReplaced, editsOf, expired, isStray, leaveCart, maxOperations, nextBatch, pendingOf, recent, reject,
   type Batch, type Change, type Edit, type Entry, type State,
 } from './queue.js';
 import { backoff, bodyOf, contextOf, errorOf, withJitter, type CartRequest, type Failure, type Requester } from './request.js';
-import { withLock } from './store.js';
 import type { Cart, Command, Problem, Snapshot } from './types.js';
 import { isWaitOver, isWorthWaiting, startWait, waitDeadline } from './unreachable.js';
 
@@ -291,7 +291,7 @@ export function createSender({ request, plainRequest, name, currency, lazy, sign
     while (due && !signal.aborted) {
       due = false;
       try {
-        await withLock(name, step);
+        await withSenderLock(name, step);
         streak.failedSteps = 0;
       } catch (error) {
         retryAfter = (error as Failure | undefined)?.retryAfter;

@@ -1,5 +1,7 @@
 // Persistent state that all tabs of a browser share.
-import { get, update, type UseStore } from 'idb-keyval';
+import { createStore, get, update, type UseStore } from 'idb-keyval';
+import { resumable } from './indexed-db.js';
+import { withLock } from './locks.js';
 import type { State } from './queue.js';
 import type { Address, CartKey } from './types.js';
 
@@ -8,13 +10,22 @@ import type { Address, CartKey } from './types.js';
  */
 export type Store = UseStore | { get(name: string): unknown; set(name: string, value: unknown): unknown };
 
+let defaultDatabase: UseStore | undefined;
+
+/** Returns the page's store, or else one with idb-keyval's default names, which all releases share. */
+function database(store?: UseStore): UseStore {
+  if (store) return resumable(store);
+  defaultDatabase ??= resumable(createStore('keyval-store', 'keyval'));
+  return defaultDatabase;
+}
+
 /**
  * Returns undefined if IndexedDB works, which selects idb-keyval's default store. It returns a Map in Node, and in a
  * browser that blocks site data.
  */
 export async function defaultStore(): Promise<Store | undefined> {
   try {
-    await get('cartd');
+    await get('cartd', database());
   } catch {
     return new Map();
   }
@@ -22,30 +33,19 @@ export async function defaultStore(): Promise<Store | undefined> {
 
 export const defaultName = (url: Address, key?: CartKey, currency?: string) => `cartd ${url} ${key?.id ?? currency}`;
 
-/** How long to wait for a lock, in ms. A frozen tab never releases its lock. */
-const lockTimeout = 10_000;
-
-/**
- * Runs a task under a Web Lock. The task runs without the lock if the wait times out or Web Locks are unavailable, as
- * over plain HTTP.
- */
-export async function withLock<T>(name: string, task: () => Promise<T>): Promise<T> {
-  let result: Promise<T> | undefined;
-  await globalThis.navigator?.locks?.request(name, { signal: AbortSignal.timeout(lockTimeout) }, () => (result = task())).catch(() => {});
-  return result ?? task();
-}
-
 let last: Promise<unknown> = Promise.resolve();
 
 /** Runs a task after all earlier tasks of this page have settled. */
 export const serialized = <T>(task: () => Promise<T>) => (last = last.then(task, task));
 
 export const load = async <T = State>(store: Store | undefined, name: string) =>
-  (typeof store === 'object' ? store.get(name) : get(name, store)) as Promise<T | undefined>;
+  (typeof store === 'object' ? store.get(name) : get(name, database(store))) as Promise<T | undefined>;
 
-/** Replaces the stored state atomically with respect to other tabs. */
+/** Replaces the stored state atomically with respect to other tabs. If `replace` is called again, only its last result counts. */
 export const transact = <T = State>(store: Store | undefined, name: string, replace: (stored?: T) => T) =>
-  typeof store === 'object' ? withLock(`${name} store`, async () => store.set(name, replace(await load<T>(store, name)))) : update(name, replace, store);
+  typeof store === 'object'
+    ? withLock(`${name} store`, async () => store.set(name, replace(await load<T>(store, name))))
+    : update(name, replace, database(store));
 
 /** Opens the channel on which tabs announce changes. Some browsers refuse if they block site data. */
 export function openChannel(name: string) {

@@ -6,6 +6,7 @@ import type { LineItemAdd, Preview, Problem } from '../types.js';
 import { belongsToAnotherAdd, entriesOf, foreignControls, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
+import { stallNotice } from './stall.js';
 
 /** How long the button confirms an add, in ms. */
 const confirmationTime = 1500;
@@ -20,6 +21,7 @@ export class AddElement extends CartdElement {
   #problem?: Problem;
   #unitsAtRejection = 0;
   #added = false;
+  #pendingAdds = 0;
   #timer?: ReturnType<typeof setTimeout>;
 
   connectedCallback(): void {
@@ -40,6 +42,10 @@ export class AddElement extends CartdElement {
     this.model.availability.watch(this);
   }
 
+  protected get explainsStall(): boolean {
+    return this.#pendingAdds > 0;
+  }
+
   protected template(): TemplateResult {
     const { cart, language } = this.model;
     // A limit may no longer apply once the shopper has removed something.
@@ -53,7 +59,7 @@ export class AddElement extends CartdElement {
         ${unavailable ? html`<span>${language.label(status)}</span>` : html`<slot>${language.label('add')}</slot>`}${icon('check')}
       </button>
       <span class="unseen" role="status">${confirming ? language.label('added') : ''}</span>
-      <div aria-live="polite">${status === 'in_payment' ? html`<p part="message warning" class="message warning">${language.label(status)}</p>` : ''}</div>
+      <div aria-live="polite">${status === 'in_payment' ? html`<p part="message warning" class="message warning">${language.label(status)}</p>` : ''}${stallNotice}</div>
       <div role="alert">${this.#problem && html`<p part="message error" class="message error">${describeProblem(this.#problem, language)}</p>`}</div>`;
   }
 
@@ -101,10 +107,13 @@ export class AddElement extends CartdElement {
     model.payment.dismiss();
     if (!this.hasAttribute('quiet')) model.drawer?.show();
     model.addedLine = lineKey(item);
+    this.#pendingAdds++;
+    void this.update();
     this.#problem = await model.run((client) => {
       this.#confirm();
       return client.add(item, { preview });
     }, undefined, true);
+    this.#pendingAdds--;
     if (this.#problem) this.#added = false;
     this.#unitsAtRejection = model.cart.total_quantity;
     void this.update();

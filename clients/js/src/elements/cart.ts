@@ -157,7 +157,7 @@ export class CartElement extends CartdElement {
     const button = this.#buttonView({ sells, expanded });
     const showsCodeNotice = model.cart.discount_codes?.includes(this.#appliedCode);
     return html`
-      <div class="contents">
+      <div class="contents" ?data-pinned=${pinsButton}>
         <div class="body" @focusin=${this.#uncover}>
           ${linesView(model)}
           ${codesView(model)}
@@ -208,7 +208,7 @@ export class CartElement extends CartdElement {
     const appliedCode = this.#applyTypedCode();
     await this.update();
     // An error above the form must stay in view.
-    this.#find(appliedCode ? '.codes' : '.body > .messages:has(p), #order')?.scrollIntoView();
+    this.#find(appliedCode ? '.codes' : '.body > .messages p, #order')?.scrollIntoView();
     const next = this.#find('#order :is(input, select):invalid') ?? this.#find('[form=order]');
     next?.focus();
   }

@@ -18,6 +18,7 @@ export const defaultLabels = {
   continue: 'Continue shopping',
   offline: 'We cannot reach the shop. Your changes will be saved when the connection returns.',
   cart_unreachable: 'We cannot reach your cart right now. We will keep trying for a few minutes, and otherwise start a new one.',
+  storage_stalled: 'Your browser is slow to update your cart. If this continues, close other tabs of this shop.',
   reload: 'Reload',
   refused: '{text} ({name})',
 

@@ -5,6 +5,7 @@ import type { Problem, QuoteMessage } from '../types.js';
 import { loginChanged } from './browser-login.js';
 import type { Model } from './model.js';
 import type { PaymentProblem } from './payment.js';
+import { stallNotice } from './stall.js';
 
 const unauthorized: Problem = { type: '/problems/unauthorized', detail: '' };
 
@@ -74,6 +75,6 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
   return html`
     <div class="notices">
       <div role="alert">${alerts.map((text) => box(text, 'error'))}</div>
-      <div aria-live="polite">${loginProblem ? reload : notices.filter(([text]) => !alerts.includes(text)).map((notice) => box(...notice))}</div>
+      <div aria-live="polite">${loginProblem ? reload : notices.filter(([text]) => !alerts.includes(text)).map((notice) => box(...notice))}${stallNotice}</div>
     </div>`;
 }

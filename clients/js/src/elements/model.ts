@@ -1,6 +1,7 @@
 // The state that all elements of a page share.
 import { notAsShown, sameCodeAmounts } from '../checkout.js';
 import { peek } from '../identity.js';
+import { watchStalls } from '../indexed-db.js';
 import { findLine, notSavedForLater, savedForLater, type LineFilter } from '../lines.js';
 import { lineKey, overlay } from '../overlay.js';
 import { contentsOf } from '../quote.js';
@@ -87,6 +88,9 @@ export class Model extends EventTarget {
   #logIn!: ShopClient['logIn'];
   /** The titles from the previews of adds, by line key. */
   readonly #titles = new Map<string, Preview['title']>();
+  #onResponse!: (ok: boolean) => void;
+  /** Whether the client's first response was a success. */
+  readonly #firstResponseOK = new Promise<boolean>((resolve) => (this.#onResponse = resolve));
   #following = false;
   #unreachable = false;
   #cartId?: string;
@@ -102,8 +106,9 @@ export class Model extends EventTarget {
     this.language = new Language(options);
     if (this.language.code) void this.#translate(this.language.code);
     this.availability = new Availability(options, this.notify);
+    watchStalls(this.notify);
     this.opened = this.#open();
-    void this.run(async () => (await this.login!.jwt()) && this.#logIn());
+    void this.run((client) => this.#logInAtLoad(client));
   }
 
   get cart(): CurrentCart {
@@ -328,6 +333,7 @@ export class Model extends EventTarget {
       this.overloaded = false;
       throw error;
     });
+    this.#onResponse(response.ok);
     if (!response.ok) this.overloaded = isOverload(await peek(response));
     const recovered = this.#unreachable && response.ok;
     if (recovered && !this.problem?.type && !this.problem?.label) this.problem = undefined;
@@ -339,6 +345,13 @@ export class Model extends EventTarget {
     if (changed) this.notify();
     return response;
   };
+
+  /** Logs the page's customer in. That would read the cart again, so it is skipped if a node has accepted the customer already. */
+  async #logInAtLoad(client: ShopClient): Promise<void> {
+    const accepted = client.current.customer_id && (await this.#firstResponseOK);
+    if (accepted) return;
+    if (await this.login!.jwt()) await this.#logIn();
+  }
 
   #loginChanged = (): void => {
     this.clearNotices();

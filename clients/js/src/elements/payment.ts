@@ -13,7 +13,7 @@ const pollInterval = 2000;
 const pollTime = 60_000;
 
 /** A problem that the cart describes with the shop's message, or else with a label. */
-export type PaymentProblem = Problem & { label?: Exclude<Label, 'cart_unreachable' | 'total_later' | 'total_pending' | 'total_ready'>; message?: string };
+export type PaymentProblem = Problem & { label?: Exclude<Label, 'cart_unreachable' | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>; message?: string };
 
 /**
  * What the cart shows instead of its lines:

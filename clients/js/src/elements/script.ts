@@ -6,6 +6,9 @@ import { defineElements } from './index.js';
 
 export * from './index.js';
 
+/** The script's address, after any redirects. */
+const ownURL = import.meta.url;
+
 /** The last tag counts, because htmx leaves an old one in the head. */
 const loginTag = () => Array.from(document.querySelectorAll<HTMLMetaElement>('meta[name=cartd-jwt]')).at(-1);
 
@@ -35,14 +38,28 @@ function watchLogin(): void {
   observer.observe(document, { subtree: true, childList: true, attributeFilter: ['content'] });
 }
 
-async function start({ src, dataset }: HTMLScriptElement): Promise<ShopClient> {
-  const { url = new URL('.', src).href.slice(0, -1), currency = '', language, reminder } = dataset;
+async function start({ dataset }: HTMLScriptElement): Promise<ShopClient> {
+  const { url = new URL('.', ownURL).href.slice(0, -1), currency = '', language, reminder } = dataset;
   watchLogin();
   return defineElements({ url, currency, language, reminder, handoff: 'handoff' in dataset, jwt, texts: pageTexts() });
 }
 
-// Modules have no `document.currentScript`.
-const tag = Array.from(document.scripts).find(({ src }) => src === import.meta.url);
+/** Starts from the tag that was redirected to this module. Importing a tag's `src` returns its module without loading it again. */
+async function startRedirected(tags: HTMLScriptElement[]): Promise<ShopClient | undefined> {
+  for (const tag of tags) {
+    const module = await import(tag.src).catch(() => {});
+    if (module?.cart === cart) return start(tag);
+  }
+  return undefined;
+}
+
+/** Looks for the script's tag, because modules have no `document.currentScript`. */
+function startFromTag(): Promise<ShopClient | undefined> | undefined {
+  const tag = Array.from(document.scripts).find(({ src }) => src === ownURL);
+  if (tag) return start(tag);
+  const candidates = Array.from(document.querySelectorAll<HTMLScriptElement>('script[type=module][src][data-currency]'));
+  return candidates.length ? startRedirected(candidates) : undefined;
+}
 
 /** The elements' client, if a script tag has started them. */
-export const cart = tag && start(tag);
+export const cart = startFromTag();

@@ -15,6 +15,16 @@ const theme = `
   position: relative;
   vertical-align: middle;
 }
+/* System colors follow the page's color scheme too. */
+@supports not (color: light-dark(#000, #fff)) {
+  :host {
+    --_accent: var(--cartd-accent, CanvasText);
+    --_on-accent: var(--cartd-on-accent, Canvas);
+    --_background: var(--cartd-background, Canvas);
+    --_text: var(--cartd-text, CanvasText);
+    --_error: var(--cartd-error, color-mix(in srgb, #f43 65%, CanvasText));
+  }
+}
 :host(cartd-cart) { display: contents; }
 :host([inline]) { display: block; width: 100%; }
 :host([hidden]), [hidden] { display: none !important; }
@@ -66,7 +76,7 @@ legend, h3 { margin-bottom: .6em; font-size: 1em; font-weight: 600; }
 .fault.warning { padding-inline-start: .6em; border-inline-start: 3px solid #c77700; }
 [data-collapsed] { cursor: pointer; }
 [data-collapsed] span { padding: .2em 0; text-decoration: underline; text-underline-offset: .2em; }
-[data-collapsed] span::before { content: '+' / ''; display: inline-block; width: 1em; }
+[data-collapsed] span::before { content: '+'; content: '+' / ''; display: inline-block; width: 1em; }
 .field[data-collapsed] input { position: absolute; height: 100%; clip-path: inset(50%); }
 .choice { display: flex; align-items: center; gap: .75em; min-height: 2.75em; margin-top: .5em; cursor: pointer; }
 .choice + fieldset { margin-top: 1em; }
@@ -96,7 +106,7 @@ h2:focus-visible, #outcome { outline: 0; }
 .product { display: flex; flex-wrap: wrap; grid-column: -3 / -1; column-gap: 1em; overflow-wrap: break-word; }
 .product div { flex: 1 1 min-content; }
 .title { font-weight: 600; }
-.title, dt { hyphens: auto; hyphenate-limit-chars: 12; }
+.title, dt { -webkit-hyphens: auto; hyphens: auto; hyphenate-limit-chars: 12; }
 .price, dd { flex: none; margin-inline-start: auto; font-variant-numeric: tabular-nums; white-space: nowrap; }
 .controls { display: flex; flex-wrap: wrap; grid-column: -3 / -1; align-items: end; justify-content: space-between; margin-top: .5em; }
 .save { grid-column: 2 / -1; justify-self: start; margin-bottom: -.75em; }
@@ -139,13 +149,17 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 @media (min-height: 560px) {
   dialog:not([data-checkout]) .body { flex: 1 0 12em; overflow-y: auto; overscroll-behavior: contain; }
 }
-/* A sticky element cannot leave its parent, so the track reaches up over the whole form. */
-.track { margin: -9999em -1.25em -.75em; pointer-events: none; }
+/* A sticky element cannot leave its parent, so the track reaches up over the whole form. It passes the footer's
+   background on to the bar, and the clip keeps that background off the form. */
+.track { margin: -9999em -1.25em -.75em; background: inherit; background-clip: text; pointer-events: none; }
 .track::before { content: ''; display: block; height: 9999em; }
-.bar { bottom: 0; display: flex; align-items: center; gap: .5em; padding: .75em 1.25em; background: var(--_tint); pointer-events: auto; }
+.bar { bottom: 0; display: flex; align-items: center; gap: .5em; padding: .75em 1.25em; background: inherit; background-clip: border-box; pointer-events: auto; }
+/* A page may give the footer a transparent background, or less padding than the track's margins assume. */
+.bar { -webkit-backdrop-filter: blur(1em); backdrop-filter: blur(1em); }
+[data-pinned] .footer { overflow-x: clip; }
 .footer .bar .primary { margin: 0; padding-inline: .4em; }
 dialog .bar .price { display: none; }
-.contents:has(.bar) .message { scroll-margin-bottom: 6em; }
+[data-pinned] .message { scroll-margin-bottom: 6em; }
 @media (min-height: 400px) {
   .bar { position: sticky; }
 }
@@ -162,7 +176,7 @@ dialog .bar .price { display: none; }
 .inline .notices button { margin-top: .6em; }
 @container (min-width: 46em) {
   .inline .contents { display: grid; grid-template-columns: 1fr 22em; align-items: start; }
-  .bar { position: static; background: none; }
+  .bar { position: static; background: none; -webkit-backdrop-filter: none; backdrop-filter: none; }
   .bar .price { display: none; }
   .inline .footer { position: sticky; top: 1em; margin: 1.1em; border: 0; border-radius: var(--_radius); }
 }`;
