@@ -3,6 +3,15 @@ import type { CartClient } from './client.js';
 import { backoff, bodyOf, cartURL, retryAfterOf, type Requester } from './request.js';
 import type { Address, CartKey, Ticket } from './types.js';
 
+/** Closes a stream once it has connected or failed, or `signal` aborts. Firefox logs a CORS error if it is closed earlier. */
+function closeOnceConnected(events: EventSource, signal: AbortSignal): void {
+  const close = () => events.close();
+  if (events.readyState !== EventSource.CONNECTING) return close();
+  events.onopen = close;
+  events.onerror = close;
+  signal.addEventListener('abort', close);
+}
+
 /** Passes the cart's events to `client` until `closed` aborts or the returned function is called. */
 export function follow(client: CartClient, url: Address, request: Requester, closed: AbortSignal) {
   const following = new AbortController();
@@ -49,7 +58,14 @@ export function follow(client: CartClient, url: Address, request: Requester, clo
     }
   };
 
-  client.addEventListener('change', () => client.key?.id !== key?.id && open(), { signal });
+  const followNewCart = () => {
+    if (client.key?.id === key?.id) return;
+    if (events) closeOnceConnected(events, signal);
+    events = undefined;
+    void open();
+  };
+
+  client.addEventListener('change', followNewCart, { signal });
   for (const type of ['online', 'visibilitychange']) globalThis.addEventListener?.(type, open, { signal });
   closed.addEventListener('abort', () => following.abort(), { signal });
   signal.addEventListener('abort', open);
