@@ -33,10 +33,10 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off -timeout 30m
 SLOWEST := ./test/sim ./test/e2e/...
 
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
-SOURCE_CHECKS  := fmt-check lint generate-check web-check client-check openapi-check python-check workflow-check docs-check
+SOURCE_CHECKS  := fmt-check lint generate-check web-check browsers-check client-check openapi-check python-check workflow-check docs-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
 RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
-	fuzz-smoke endure-short example-check guide-check agents-check site-check deploy-check peers-check build module-check package-check
+	fuzz-smoke endure-short example-check guide-check agents-check webkit-check site-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak bench-cartload bench-fill bench-flood bench-scale
 
@@ -62,7 +62,7 @@ check: fmt-check lint generate-check test ## run the quick checks: format, linte
 
 test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo unless you are root)
 	@.ci/deps
-	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/browser/agents test/example test/e2e/customer/provider web clients/js examples/nextjs site .ci/openapi,$(dir)/node_modules/.package-lock.json)
+	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/browser/agents test/example test/e2e/customer/provider web clients/js examples/nextjs site .ci/openapi .ci/browsers,$(dir)/node_modules/.package-lock.json)
 
 tools-dir:
 	@echo '$(TOOLS)'
@@ -139,6 +139,9 @@ web-check: web/node_modules/.package-lock.json ## type-check the web UI, and che
 	if [ "$$before" != "$$(cksum web/*/vendor/*)" ]; then \
 		echo 'the vendored libraries differed from the output of `make vendor` and have been rewritten; review and commit them' >&2; exit 1; \
 	fi
+
+browsers-check: .ci/browsers/node_modules/.package-lock.json ## check the syntax, APIs and CSS of /cartd.js against the oldest supported browsers (npm)
+	@node --test-reporter=spec .ci/browsers/check.js
 
 client-types: clients/js/node_modules/.package-lock.json ## regenerate the JavaScript client's types from api/openapi.yaml (npm)
 	@cd clients/js && npm run --silent generate
@@ -275,6 +278,9 @@ guide-check: ## build the Django shop of docs/first-shop.md and docs/stripe.md, 
 
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)
 	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestAgentClients$$'
+
+webkit-check: test/browser/node_modules/.package-lock.json ## buy in WebKit, and add products during NAVIGATIONS (300) random links, reloads and steps back (npm, WebKitGTK, Xvfb)
+	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestWebKit$$' -v
 
 site-check: $(foreach dir,site test/browser,$(dir)/node_modules/.package-lock.json) ## search and read the manual's site offline, on a phone and a desktop (npm, Chromium)
 	@$(GO) test -tags e2e,release -count=1 -vet=off -timeout 30m ./test/browser -run '^TestManual$$'

@@ -5,12 +5,30 @@ package browser
 import (
 	"testing"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
 )
 
 // TestPay tests <cartd-cart pay> against a node whose shop is in pay-shop.js.
 func TestPay(t *testing.T) {
+	runPayShop(t, "pay")
+}
+
+// TestSameOrigin tests the proxies' configurations in docs/same-origin.md.
+func TestSameOrigin(t *testing.T) {
+	for _, proxy := range []string{"caddy", "nginx"} {
+		t.Run(proxy, func(t *testing.T) {
+			t.Setenv("PROXY", testutil.Tool(t, proxy))
+			t.Setenv("PROXY_ADDRESS", harness.FreeAddress(t))
+			t.Setenv("PROXY_DIR", t.TempDir())
+			runPayShop(t, "same-origin")
+		})
+	}
+}
+
+// runPayShop starts a node for the shop in pay-shop.js, and runs the file <suite>.test.js.
+func runPayShop(t *testing.T, suite string) {
 	cartd, _ := harness.Build(t)
 	chromium := findChromium(t)
 	readSources(t)
@@ -26,5 +44,5 @@ func TestPay(t *testing.T) {
 		"--webhook-secret-file", filetest.New(t, "whsec_YSBzZWNyZXQgdGhhdCBvbmx5IHRoZXNlIHRlc3RzIHVzZQ=="),
 		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
 		"--rate-limit", "0", "--quote-timeout", "10s", "--ledger-timeout", "10s")
-	runTests(t, "pay", "CARTD_URL="+shop, "NODE_URL="+node, "CHROMIUM="+chromium, "CARTD_JWT_ISSUER="+issuer, "CARTD_JWT_SECRET="+jwtSecret)
+	runTests(t, suite, "CARTD_URL="+shop, "NODE_URL="+node, "CHROMIUM="+chromium, "CARTD_JWT_ISSUER="+issuer, "CARTD_JWT_SECRET="+jwtSecret)
 }

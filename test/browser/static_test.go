@@ -18,7 +18,7 @@ const ownPayments = "testdata/own-payments"
 
 // TestStaticShop tests examples/static, which has a payment endpoint.
 func TestStaticShop(t *testing.T) {
-	runStaticShop(t, nil, nil, "static", "firefox")
+	runStaticShop(t, nil, nil, "static", "script", "firefox")
 }
 
 // TestStaticShopWithOwnPayments tests the custom elements, and a back end that takes the checkout from checkout-url.

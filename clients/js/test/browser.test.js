@@ -89,6 +89,19 @@ test('a tab takes over the queue when another tab dies holding the lock', async 
   await settlesAt(survivor, 1);
 });
 
+test('a tab waits only once for the lock of a suspended tab', async (t) => {
+  const { open } = await profile(t);
+  const suspended = await open();
+  await suspended.evaluate(() => new Promise((held) => {
+    cart.close();
+    navigator.locks.request('cartd  EUR', () => new Promise(() => held())).catch(() => (globalThis.lostLock = true));
+  }));
+  const active = await open();
+  await active.evaluate(() => cart.add({ sku: 'MUG' }));
+  await until(() => suspended.evaluate(() => globalThis.lostLock));
+  assert.deepEqual(await cartd.readQuantities(await keyOf(active)), { MUG: 1 });
+});
+
 test('a cross-origin page follows the cart and removes only the units that events showed', async (t) => {
   const page = await (await profile(t)).open({ url: cartd.url });
   await page.evaluate(() => void (globalThis.unfollow = cart.follow()));
