@@ -61,12 +61,13 @@ export async function purchase(tab, look) {
   await order();
   await tab.leave(({ press }) => press('button', 'Decline'));
   await step('declined', ({ find }) => find('[role=alert] p'));
-  await tab.run(async ({ find, press }) => {
-    if (!(await find('[part=footer] [part=button]')).form) await press('button', 'Check out');
-  });
   await order();
   await tab.leave(({ press }) => press('button', 'Pay'));
-  await step('thanks', ({ find }) => find('[part=thanks]'));
+  await step('thanks', async ({ find, until }) => {
+    // The check mark replaces a spinner, and is wider than its box if it has kept the spinner's angle.
+    const mark = await find('[part=thanks] svg');
+    await until(() => Math.round(mark.getBoundingClientRect().width) === mark.clientWidth);
+  });
 
   const { total, shipping_address } = await orderOf(email);
   assert.deepEqual([total.amount, shipping_address], [1890, { ...address, country: 'DE' }]);

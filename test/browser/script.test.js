@@ -36,19 +36,21 @@ inBrowser('the script does not take the tag of a module that imports it for its 
   await addMug(page);
 });
 
-inBrowser('the cart is readable without light-dark() and :has()', smallPhone, async (page) => {
-  await page.route(`${node}/cartd.js`, async (route) => {
-    const response = await route.fetch();
-    await route.fulfill({ response, body: (await response.text()).replace(/(light-dark|:has)\(/g, '$1-unknown(') });
+for (const [colors, styles] of Object.entries({ default: '', custom: '<link rel="stylesheet" href="/style.css">' })) {
+  inBrowser(`the cart is readable without light-dark() and :has(), with ${colors} colors`, smallPhone, async (page) => {
+    await page.route(/(cartd\.js|style\.css)$/, async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, body: (await response.text()).replace(/(light-dark|:has)\(/g, '$1-unknown(') });
+    });
+    await open(page, withDrawer.replace('checkout-url', 'fields="auto" checkout-url'), { head: styles + script });
+    await addMug(page);
+    await button(page, 'Check out').click();
+    await button(page, 'Continue to payment').click();
+    await page.locator('[part~=input-error]').first().waitFor();
+    for (const opaque of [panel(page), button(page, 'Continue to payment')]) assert.doesNotMatch(await backgroundOf(opaque), /^rgba/);
+    await checkAccessibility(page, `old-browser-${colors}`);
   });
-  await open(page, withDrawer.replace('checkout-url', 'fields="auto" checkout-url'));
-  await addMug(page);
-  await button(page, 'Check out').click();
-  await button(page, 'Continue to payment').click();
-  await page.locator('[part~=input-error]').first().waitFor();
-  for (const opaque of [panel(page), button(page, 'Continue to payment')]) assert.doesNotMatch(await backgroundOf(opaque), /^rgba/);
-  await checkAccessibility(page, 'old-browser');
-});
+}
 
 for (const [shape, body] of Object.entries({ drawer: withDrawer, inline: withInline })) {
   inBrowser(`${shape}: the order bar follows a styled footer, unless it is styled itself`, smallPhone, async (page) => {
@@ -60,7 +62,8 @@ for (const [shape, body] of Object.entries({ drawer: withDrawer, inline: withInl
     await style('cartd-cart::part(footer) { background: rgb(20, 40, 30); color: white; padding: .5em }');
     const bar = page.locator('[part=order-bar]');
     assert.equal(await backgroundOf(bar), 'rgb(20, 40, 30)');
-    assert.equal(await page.locator('.contents').evaluate(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth), 0);
+    const scrollsSideways = (element) => getComputedStyle(element).overflowX === 'auto' && element.scrollWidth > element.clientWidth;
+    assert.equal(await page.locator('.contents').evaluate(scrollsSideways), false);
     await expectInView(button(page, 'Continue to payment'));
 
     const legend = page.locator('legend').first();

@@ -2,7 +2,7 @@ import { render, type TemplateResult } from 'lit-html';
 import { isStalled } from '../indexed-db.js';
 import type { Model } from './model.js';
 import { renderStallNotice } from './stall.js';
-import { styleSheet } from './styles.js';
+import { dropUnsupportedColors, styleSheet } from './styles.js';
 
 // A server that renders pages may import this module, but has no HTMLElement.
 const Base: typeof HTMLElement = globalThis.HTMLElement ?? Object;
@@ -50,6 +50,7 @@ export abstract class CartdElement extends Base {
 
   connectedCallback(): void {
     this.root.adoptedStyleSheets = [styleSheet()];
+    dropUnsupportedColors(this.root);
     this.model.addEventListener('change', this.update);
     void this.update();
   }

@@ -55,7 +55,7 @@ button { cursor: pointer; touch-action: manipulation; }
 .badge { min-width: 1.8em; padding: 0 .5em; border-radius: 1em; font-size: .75em; font-weight: 600; line-height: 1.8; text-align: center; }
 .badge:not([data-empty]) { background: var(--_accent); color: var(--_on-accent); }
 
-.message { margin-top: .6em; padding: .6em .9em; border-radius: var(--_radius); background: var(--_line); font-size: .875em; scroll-margin: 1em; }
+.message { margin-top: .6em; padding: .6em .9em; border-radius: var(--_radius); background: color-mix(in srgb, currentColor 12%, transparent); font-size: .875em; scroll-margin: 1em; }
 .message.error { background: color-mix(in srgb, var(--_error) 10%, var(--_background)); color: var(--_error); }
 
 fieldset { margin-top: 1.75em; border: 0; }
@@ -149,14 +149,14 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 @media (min-height: 560px) {
   dialog:not([data-checkout]) .body { flex: 1 0 12em; overflow-y: auto; overscroll-behavior: contain; }
 }
-/* A sticky element cannot leave its parent, so the track reaches up over the whole form. It passes the footer's
-   background on to the bar, and the clip keeps that background off the form. */
-.track { margin: -9999em -1.25em -.75em; background: inherit; background-clip: text; pointer-events: none; }
-.track::before { content: ''; display: block; height: 9999em; }
-.bar { bottom: 0; display: flex; align-items: center; gap: .5em; padding: .75em 1.25em; background: inherit; background-clip: border-box; pointer-events: auto; }
+/* A sticky element's margin box cannot leave its parent, so a negative margin lets the bar move up over the whole form.
+   The margin before it cancels that in the layout. */
+.track { margin: 0 -1.25em -.75em; background: inherit; }
+.track::before { content: ''; display: block; margin-bottom: 99999px; }
+.bar { bottom: 0; display: flex; align-items: center; gap: .5em; margin-top: -99999px !important; padding: .75em 1.25em; background: inherit; }
 /* A page may give the footer a transparent background, or less padding than the track's margins assume. */
 .bar { -webkit-backdrop-filter: blur(1em); backdrop-filter: blur(1em); }
-[data-pinned] .footer { overflow-x: clip; }
+dialog [data-pinned] { overflow-x: hidden; }
 .footer .bar .primary { margin: 0; padding-inline: .4em; }
 dialog .bar .price { display: none; }
 [data-pinned] .message { scroll-margin-bottom: 6em; }
@@ -168,7 +168,8 @@ dialog .bar .price { display: none; }
   dialog:dir(rtl) { --_offscreen: -100%; }
   [data-step=payment_waiting] svg { animation: turn 1s linear infinite; }
 }
-@keyframes turn { to { rotate: 1turn; } }
+/* With the property rotate, WebKit leaves the next icon at the spinner's last angle. */
+@keyframes turn { to { transform: rotate(1turn); } }
 @keyframes enter { from { translate: var(--_offscreen, 100%); } }
 
 .inline { container-type: inline-size; overflow: clip; border: 1px solid var(--_line); border-radius: calc(1.5 * var(--_radius)); }
@@ -176,7 +177,7 @@ dialog .bar .price { display: none; }
 .inline .notices button { margin-top: .6em; }
 @container (min-width: 46em) {
   .inline .contents { display: grid; grid-template-columns: 1fr 22em; align-items: start; }
-  .bar { position: static; background: none; -webkit-backdrop-filter: none; backdrop-filter: none; }
+  .track, .bar { position: static; background: none; -webkit-backdrop-filter: none; backdrop-filter: none; }
   .bar .price { display: none; }
   .inline .footer { position: sticky; top: 1em; margin: 1.1em; border: 0; border-radius: var(--_radius); }
 }`;
@@ -190,4 +191,18 @@ export function styleSheet(): CSSStyleSheet {
     sheet.replaceSync(theme + controls + contents + layouts);
   }
   return sheet;
+}
+
+const colorProperties = ['accent', 'on-accent', 'background', 'text', 'error'].map((name) => `--cartd-${name}`);
+
+/** Reverts to the default colors if the page's own need a newer browser. They would otherwise be transparent. */
+export function dropUnsupportedColors(root: ShadowRoot): void {
+  if (CSS.supports('color', 'light-dark(#000, #fff)')) return;
+  const style = getComputedStyle(root.host);
+  const colors = colorProperties.map((name) => style.getPropertyValue(name));
+  if (!colors.some((color) => color.includes('light-dark('))) return;
+  const declarations = colorProperties.map((name) => `${name}: initial !important;`);
+  const reset = new CSSStyleSheet();
+  reset.replaceSync(`:host { ${declarations.join(' ')} }`);
+  root.adoptedStyleSheets = [...root.adoptedStyleSheets, reset];
 }
