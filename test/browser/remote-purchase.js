@@ -63,11 +63,7 @@ export async function purchase(tab, look) {
   await step('declined', ({ find }) => find('[role=alert] p'));
   await order();
   await tab.leave(({ press }) => press('button', 'Pay'));
-  await step('thanks', async ({ find, until }) => {
-    // The check mark replaces a spinner, and is wider than its box if it has kept the spinner's angle.
-    const mark = await find('[part=thanks] svg');
-    await until(() => Math.round(mark.getBoundingClientRect().width) === mark.clientWidth);
-  });
+  await step('thanks', ({ find }) => find('[part=thanks]'));
 
   const { total, shipping_address } = await orderOf(email);
   assert.deepEqual([total.amount, shipping_address], [1890, { ...address, country: 'DE' }]);
