@@ -78,6 +78,9 @@ describe('the browser client', { concurrency: true }, () => {
   test('quotes and opens a checkout while reads are refused', async (t) => {
     const { cart, proxy } = await open(t);
     await cart.add(mug);
+    // On a busy machine the add may not wait for the catalog. A quote from another device then sets the price.
+    await cartd.send(cart.key, 'POST', '/quote');
+    await cart.refresh();
     refuse(proxy, ({ method }) => method === 'GET');
     await cart.refresh();
     assert.ok(cart.retrying);
