@@ -90,6 +90,20 @@ inBrowser('Enter adds with the closer of two buttons for a product', desktop, as
   await expectLines(page, ['3 MUG Hi']);
 });
 
+for (const [boost, fields, events] of [['true', three, 0], ['true', engraving + three, 0], ['false', three, 1]]) {
+  inBrowser(`Enter adds, and submits only a form that htmx does not boost: ${boost} ${fields}`, desktop, async (page) => {
+    await open(page, `<div hx-boost="true"><div data-hx-boost="${boost}"><form>${fields}${mug}</form></div></div><cartd-count></cartd-count>`);
+    await expectCount(page, 0);
+    await page.locator('form').evaluate((form) => {
+      globalThis.submits = 0;
+      form.addEventListener('submit', () => submits++);
+    });
+    await page.locator('[name=quantity]').press('Enter');
+    await expectCount(page, 3);
+    assert.equal(await page.evaluate(() => submits), events);
+  });
+}
+
 inBrowser('Enter adds, the new line is in view, and a refusal names its product', { ...smallPhone, expected: /\b422\b/ }, async (page) => {
   await open(page, `<form><input name="options.text"><input name="quantity" type="number" value="1"><cartd-add sku="MUG"></cartd-add></form>
     <cartd-add sku="KETTLE" preview-title="Pouring kettle">Kettle</cartd-add><cartd-count></cartd-count><cartd-cart checkout-url="/pay"></cartd-cart>`);

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
-import { after } from 'node:test';
+import { after, afterEach } from 'node:test';
 import { server } from './harness.js';
 
 /** @typedef {{ state: string, reference: string, url: string, order_id: string, message?: string }} Payment */
@@ -39,12 +39,17 @@ function act(/** @type {any} */ { action, reference }) {
 
 const quote = { adjustments: [{ type: 'shipping', label: 'Shipping', amount: 490 }, { type: 'tax', label: 'VAT', amount: 302, included: true }] };
 
+/** A test can set `quote` to replace the quote endpoint until its end. @type {{ quote?: (cart: any) => unknown }} */
+export const endpoints = {};
+afterEach(() => void delete endpoints.quote);
+
 const shop = createServer(async (request, response) => {
   const { pathname, searchParams } = new URL(request.url ?? '', server);
   if (request.method === 'POST') {
     const body = /** @type {any} */ (await json(request));
     const payment = () => (body.action === 'create' ? create(body) : act(body));
-    response.writeHead(200, { 'Content-Type': 'application/json' }).end(JSON.stringify(pathname === '/quote' ? quote : payment()));
+    const result = pathname === '/quote' ? (await endpoints.quote?.(body.cart)) ?? quote : payment();
+    response.writeHead(result instanceof Error ? 500 : 200, { 'Content-Type': 'application/json' }).end(JSON.stringify(result));
     return;
   }
   const bank = `<!doctype html><title>Bank</title><a href="${encodeURI(searchParams.get('back') ?? '')}">Return</a>`;

@@ -2,78 +2,10 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { checkAccessibility, eventually, inBrowser, server } from './harness.js';
-import { pages, payments } from './pay-shop.js';
+import { pages } from './pay-shop.js';
+import { alert, atBank, orderButton, setField, setJWT, step, thanks, Visit } from './pay-visit.js';
 import { expectText } from './shop.js';
 import { button, desktop, expectCount, expectInView, jwtFor, node, script, smallPhone } from './static.js';
-
-const thanks = (page) => page.locator('[part=thanks]');
-const step = (page) => page.locator('[part=payment]');
-const alert = (page) => page.locator('cartd-cart [role=alert] p');
-const orderButton = (page) => page.locator('[form=order]');
-const setField = (page, name, value) => page.locator(`[slot=fields][name=${name}]`).evaluate((input, value) => (input.value = value), value);
-const setJWT = (page, jwt) => page.locator('meta[name=cartd-jwt]').evaluate((tag, jwt) => (tag.content = jwt), jwt);
-
-/** Collects the ids of the orders that `cartd-order` reports in the page's global `orders`. */
-const listener = '<script>orders = []; addEventListener("cartd-order", ({ detail }) => orders.push(detail.checkout.order_id))</script>';
-
-/** One shopper's way through a page of its own. */
-class Visit {
-  email = `${randomUUID().slice(0, 8)}@shop.example`;
-  path = `/${randomUUID()}`;
-
-  constructor(page, options = {}) {
-    this.page = page;
-    this.render(options);
-  }
-
-  /** Sets what the shop serves from now on. */
-  render({ attributes = '', children = '', more = '', jwt = '', html = 'lang="en"', head = script, sku = 'MUG' }) {
-    pages.set(this.path, `<!doctype html><html ${html}><meta name="color-scheme" content="light dark"><meta name="viewport" content="width=device-width">
-      <title>Shop</title><link rel="icon" href="data:,"><style>body { font-family: system-ui }</style><meta name="cartd-jwt" content="${jwt}">${listener}${head}
-      <main><h1>Shop</h1><p><cartd-add sku="${sku}"></cartd-add> <cartd-count></cartd-count></p>${more}
-      <cartd-cart pay fields="email" ${attributes}>
-        <input slot="fields" type="hidden" name="page" value="${this.path}"><input slot="fields" type="hidden" name="respond">${children}
-      </cartd-cart></main>`);
-    this.inline = attributes.includes('inline');
-  }
-
-  get payments() {
-    return payments.get(this.email) ?? [];
-  }
-
-  /** Adds a product and fills in the form. */
-  async fill() {
-    const { page } = this;
-    await page.goto(this.path);
-    await page.locator('cartd-add button').click();
-    await this.showForm();
-    await page.locator('[name=email]').fill(this.email);
-    return this;
-  }
-
-  async showForm() {
-    await this.page.locator('[aria-busy=false] [part=total]', { hasText: /\d/ }).waitFor();
-    if (!this.inline) await this.page.locator('cartd-cart [part=button]').click();
-  }
-
-  async goToBank() {
-    await orderButton(this.page).click();
-    await this.page.waitForURL(`${server}/bank?*`);
-    return this;
-  }
-
-  /** Makes the provider decide on the latest payment, and returns to the shop. */
-  async return(decision) {
-    Object.assign(this.payments.at(-1), decision);
-    await this.page.getByRole('link', { name: 'Return' }).click();
-  }
-
-  expectThanks(page = this.page) {
-    return expectText(thanks(page), new RegExp(`^Thank you for your order Order number: ${this.payments.at(-1).order_id} `));
-  }
-}
-
-const atBank = async (page, options) => (await new Visit(page, options).fill()).goToBank();
 
 const arabic = {
   'label.cart': 'سلة التسوق', 'label.checkout.heading': 'إتمام الشراء', 'label.order': 'طلبك', 'label.thanks': 'شكرًا على طلبك', 'label.order_number': 'رقم الطلب:',
@@ -242,7 +174,7 @@ inBrowser('a payment that does not start is explained, and the form stays', { ..
     [problem(429, 'rate-limited', cors), /^There have been too many payment attempts/],
     [problem(409, 'payment-pending'), /^An earlier payment for this cart is still in progress/],
     [problem(404, 'checkout-not-found'), /^We cannot start the payment/],
-    [result({ status: 'closed' }), /^This checkout has expired or was canceled/],
+    [result({ status: 'closed' }), /^This checkout has expired or was canceled.* will be refunded/],
     [result({ status: 'action-required', url: 'javascript:document.title="followed"' }), /^We cannot start the payment/],
   ]) {
     await page.route('**/pay', (route) => route.fulfill(response), { times: 1 });

@@ -20,11 +20,20 @@ func TestPay(t *testing.T) {
 		products  = "sku,title,price,currency,sales_limit\nMUG,Stoneware mug,14.00,EUR,\nLAMP,Brass lamp,45.00,EUR,1\n"
 	)
 	shop := "http://" + harness.FreeAddress(t)
+	admin, adminLine := harness.APIKey(t, "--scope", "admin")
+	storefront, storefrontLine := harness.APIKey(t, "--scope", "storefront")
 	node := start(t, cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir(),
 		"--products", filetest.New(t, products), "--products-stock", "--cors-origin", shop,
+		"--api-keys-file", filetest.New(t, adminLine+storefrontLine),
 		"--quote-url", shop+"/quote", "--payment-url", shop+"/payment",
 		"--webhook-secret-file", filetest.New(t, "whsec_YSBzZWNyZXQgdGhhdCBvbmx5IHRoZXNlIHRlc3RzIHVzZQ=="),
 		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
 		"--rate-limit", "0", "--quote-timeout", "10s", "--ledger-timeout", "10s")
-	runTests(t, "pay", "CARTD_URL="+shop, "NODE_URL="+node, "CHROMIUM="+chromium, "CARTD_JWT_ISSUER="+issuer, "CARTD_JWT_SECRET="+jwtSecret)
+	env := []string{
+		"CARTD_URL=" + shop, "NODE_URL=" + node, "CHROMIUM=" + chromium,
+		"CARTD_JWT_ISSUER=" + issuer, "CARTD_JWT_SECRET=" + jwtSecret, "ADMIN_KEY=" + admin, "STOREFRONT_KEY=" + storefront,
+	}
+	for _, name := range []string{"pay", "pay-return", "pay-form"} {
+		t.Run(name, func(t *testing.T) { runTests(t, name, env...) })
+	}
 }

@@ -24,7 +24,7 @@ const isPartial = ({ checkouts }: State, id: string) => !!checkouts?.partial?.in
 const receiptOf = ({ receipt }: State) => (receipt && Math.abs(Date.now() - receipt.at) < receiptLifetime ? receipt : undefined);
 
 /** Reports whether a checkout's cart has had a sale, through this checkout or another. */
-const sold = (checkout: Partial<Checkout>) => checkout.state === 'completed' || !!checkout.sold_by;
+export const sold = (checkout: Partial<Checkout>) => checkout.state === 'completed' || !!checkout.sold_by;
 
 export function trackPurchases({ client, access }: Tab, request: Identity['request']) {
   /** The context of the last empty cart whose checkouts were read. */

@@ -24,6 +24,15 @@ export interface Quoting {
 export interface PacedQuoting extends Quoting {
   /** Schedules the retry of a `pricing_unavailable` quote anew, because its delay has changed. */
   reschedule(): void;
+  /** Requests the quote that `defers` has held up, if any. */
+  resume(): void;
+}
+
+interface Pace {
+  /** Returns the delay after a `pricing_unavailable` quote in ms, which replaces the usual backoff. */
+  pricingDelay?(): number;
+  /** Reports whether the quote for a change must wait for `resume`. */
+  defers?(): boolean;
 }
 
 type QuotedClient = CartClient & { selectedLines?(): CurrentLine[] };
@@ -40,8 +49,8 @@ export function keepQuoted(client: QuotedClient, onStatus?: () => void): Quoting
   return keepQuotedAtPace(client, onStatus);
 }
 
-/** Is like `keepQuoted`. After a `pricing_unavailable` quote, it waits for `pricingDelay` ms instead of the usual backoff. */
-export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, pricingDelay?: () => number): PacedQuoting {
+/** Is like `keepQuoted`, but lets the caller delay requests. */
+export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, { pricingDelay, defers }: Pace = {}): PacedQuoting {
   const stopping = new AbortController();
   const { signal } = stopping;
   /** The contents of the cart at the last request or current quote. */
@@ -109,7 +118,11 @@ export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, pr
     else if (client.currentQuote) {
       quoted = contents();
       failed = false;
-    } else if (quotable() && (quoted !== contents() || (failed && recovered))) void request();
+    } else if (quotable()) {
+      const mayRetry = failed && recovered;
+      const changeIsDue = quoted !== contents() && !defers?.();
+      if (mayRetry || changeIsDue) void request();
+    }
   };
 
   client.addEventListener('change', onChange, { signal });
@@ -126,6 +139,7 @@ export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, pr
       // A failed request keeps its delay, which may be a `Retry-After`.
       if (!loading && !lastError) scheduleRetry();
     },
+    resume: onChange,
     stop: () => stopping.abort(),
   };
 }

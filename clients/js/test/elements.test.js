@@ -8,11 +8,11 @@ import { customer, hasProblem, installed, startShop } from './shop-harness.js';
 
 const internal = (name) => import(`${app}/node_modules/cartd-client/dist/elements/${name}.js`);
 const { BrowserLogin } = await internal('browser-login');
-const { choiceFor, fieldsOf } = await internal('fields');
+const { choiceFor, fieldsOf, savesCodes } = await internal('fields');
 const { defaultLabels, translated } = await internal('language');
 const { Model } = await internal('model');
 const { neighbors } = await internal('quantities');
-const { emailPattern, fitsPostalPattern } = await internal('validation');
+const { asciiEmail, emailPattern, fitsPostalPattern } = await internal('validation');
 const { openCart } = await installed('cartd-client/shop');
 const { defaultTexts, describeMessage, parseCartForm } = await installed('cartd-client/ui');
 const { cartd } = await startShop();
@@ -90,6 +90,19 @@ test('an email needs the form that browsers require, with a domain in any script
   assert.deepEqual(right.filter((email) => !pattern.test(email)), []);
   const wrong = ['ada', 'ada@', '@shop.example', 'a da@shop.example', 'ada@shop,example', 'ada@shop..example', 'a@b@c', 'zoë@shop.example'];
   assert.deepEqual(wrong.filter((email) => pattern.test(email)), []);
+});
+
+test("an email's domain is converted to ASCII, and nothing else changes", () => {
+  for (const email of ['Ada@Shop.Example', "o'neil+tea@shop-1.example", 'ada@xn--mller-kva.example', 'a@1.2']) assert.equal(asciiEmail(email), email);
+  const typed = [' Ada@MÜLLER.example ', 'a@straße.example', 'a@ｍａｉｌ.example', 'a@１２'];
+  assert.deepEqual(typed.map(asciiEmail), ['Ada@xn--mller-kva.example', 'a@xn--strae-oqa.example', 'a@mail.example', 'a@12']);
+  assert.deepEqual(['a@-b.example', 'a@b-.example', 'a@b.-c', 'a@ü-', 'a@⑴.example', 'a@b\u200dc.example'].filter(asciiEmail), []);
+});
+
+test('five countries save the codes of their regions', () => {
+  const formats = JSON.parse(read('web/static/vendor/addresses.json'));
+  const regionsOf = (country) => fieldsOf('auto', country, formats[country], 'en').find(({ name }) => name === 'region')?.choices ?? [];
+  assert.deepEqual(Object.keys(formats).filter((country) => savesCodes(regionsOf(country))), ['AU', 'BR', 'CA', 'IT', 'US']);
 });
 
 test("a form's quantity may be in Arabic or Persian digits", () => {

@@ -3,7 +3,7 @@ import { asciiDigits } from '../digits.js';
 import { lineKey } from '../overlay.js';
 import { describeProblem } from '../texts.js';
 import type { LineItemAdd, Preview, Problem } from '../types.js';
-import { belongsToAnotherAdd, entriesOf, foreignControls, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
+import { belongsToAnotherAdd, entriesOf, foreignControls, isBoosted, needsImplicitSubmit, reportValidity, type Control } from './controls.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 
@@ -63,7 +63,7 @@ export class AddElement extends CartdElement {
     // Safari ends a composition before it dispatches the key that confirms it, with the code 229.
     const isEnter = event.key === 'Enter' && !event.isComposing && event.keyCode !== 229 && !event.defaultPrevented;
     if (!isEnter || !needsImplicitSubmit(control)) return;
-    if (this.#controls().foreign.length) return this.#onSubmit(event);
+    if (this.#controls().foreign.length || isBoosted(this.#form!)) return this.#onSubmit(event);
     event.preventDefault();
     this.#form!.requestSubmit();
   };

@@ -42,6 +42,7 @@ export class BrowserLogin {
   readonly #options: BrowserLoginOptions;
   readonly #store?: Store;
   readonly #onChange: () => void;
+  readonly #onLogout?: () => unknown;
   readonly #name: string;
   readonly #tabs?: BroadcastChannel;
   /** The latest token of each identity. */
@@ -51,11 +52,15 @@ export class BrowserLogin {
   /** The token at the last `onChange`. It is '' for a guest, undefined in an outdated tab, and null before the first check. */
   #current?: string | null = null;
 
-  /** @param onChange called when this tab gets another identity or loses it, and when a tab's `check` finds a new token */
-  constructor(options: BrowserLoginOptions, store: Store | undefined, onChange: () => void) {
+  /**
+   * @param onChange called when this tab gets another identity or loses it, and when a tab's `check` finds a new token
+   * @param onLogout awaited before this tab replaces the browser's customer
+   */
+  constructor(options: BrowserLoginOptions, store: Store | undefined, onChange: () => void, onLogout?: () => unknown) {
     this.#options = options;
     this.#store = store;
     this.#onChange = onChange;
+    this.#onLogout = onLogout;
     this.#name = `cartd ${options.url} login`;
     this.#tabs = openChannel(this.#name);
     this.#tabs?.addEventListener('message', ({ data: [token, cause] }) => {
@@ -131,7 +136,10 @@ export class BrowserLogin {
       // The first message delivers the token before any tab needs it. The second makes the tabs read the new identity.
       this.#tabs?.postMessage([token, cause]);
       const stored = (await load<string>(this.#store, this.#name)) ?? '';
-      if (setsIdentity && stored !== identity) await transact(this.#store, this.#name, () => identity);
+      if (setsIdentity && stored !== identity) {
+        if (stored) await this.#onLogout?.();
+        await transact(this.#store, this.#name, () => identity);
+      }
       this.#tabs?.postMessage([token, cause]);
     }
     this.#own = token;

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
+import type { Quote } from '../types.js';
 import { shopFields, type Control } from './controls.js';
 import { Details } from './details.js';
 import { CartdElement } from './element.js';
@@ -27,6 +28,10 @@ export class CartElement extends CartdElement {
   #usedForm = false;
   /** The code that the last press of the main button has applied, or ''. */
   #appliedCode = '';
+  /** The quote on screen when the pointer went down on the order button. That saves a field, whose quote can beat the click. */
+  #press?: { quote?: Quote };
+  /** Notices controls that the page adds or reveals later. */
+  readonly #children = new MutationObserver(() => this.#restoreChoices());
   #polling?: ReturnType<typeof setInterval>;
 
   get inline(): boolean {
@@ -49,6 +54,7 @@ export class CartElement extends CartdElement {
     await this.update();
     this.root.querySelector('dialog')?.showModal();
     this.#find('h2')?.focus();
+    this.#restoreChoices();
   }
 
   /** Closes the drawer. */
@@ -59,6 +65,7 @@ export class CartElement extends CartdElement {
   connectedCallback(): void {
     super.connectedCallback();
     this.model.views.add(this);
+    this.#children.observe(this, { childList: true, attributes: true, subtree: true });
     this.#polling = setInterval(() => this.#find('.inline, dialog[open]') && this.model.catchUp(), pollInterval);
     this.model.addEventListener('change', this.#afterChange);
     this.#readURL();
@@ -70,6 +77,7 @@ export class CartElement extends CartdElement {
     this.close();
     this.model.views.delete(this);
     this.model.orderingViews.delete(this);
+    this.#children.disconnect();
     clearInterval(this.#polling);
     this.model.removeEventListener('change', this.#afterChange);
     this.model.notify();
@@ -131,6 +139,10 @@ export class CartElement extends CartdElement {
     this.#reportOrdering();
   }
 
+  #restoreChoices(): void {
+    if (this.hasAttribute('pay') && this.#find('.inline #order, dialog[open] #order')) this.model.choices?.restore(this);
+  }
+
   #readURL(): void {
     if (this.model.payingView) this.model.payment.readURL();
   }
@@ -182,9 +194,11 @@ export class CartElement extends CartdElement {
   }
 
   #formView(details: Details): TemplateResult {
+    const { choices, typing } = this.model;
     return html`
-      <form id="order" ?novalidate=${details.auto} @focusin=${this.#useForm} @submit=${this.#pay}>${details.view()}</form>
-      <slot name="fields" @focusin=${this.#useForm} @input=${this.update}></slot>
+      <form id="order" ?novalidate=${details.auto} @focusin=${this.#useForm} @focusout=${typing.onLeave} @input=${typing.onInput}
+        @submit=${this.#pay}>${details.view()}</form>
+      <slot name="fields" @focusin=${this.#useForm} @input=${this.update} @change=${() => choices?.update(this)}></slot>
       ${details.shopErrorsView()}`;
   }
 
@@ -196,9 +210,20 @@ export class CartElement extends CartdElement {
     if (!sells) return undefined;
     if (!expanded) return html`<button part="button" class="primary" @click=${this.#expand}>${label('checkout')}</button>`;
     return html`
-      <button part="button" class="primary" form="order" aria-disabled=${paying} @click=${ignoreDoubleClick}>
+      <button part="button" class="primary" form="order" aria-disabled=${paying} @pointerdown=${this.#onPress} @click=${this.#onClick}>
         ${label(paying ? 'paying' : 'pay')}
       </button>`;
+  }
+
+  #onPress(): void {
+    this.#press = { quote: this.model.quote };
+  }
+
+  #onClick(event: MouseEvent): void {
+    const byKeyboard = !event.detail;
+    if (byKeyboard) this.#press = undefined;
+    // The order button takes the place of other buttons, so a double click on one of those must not press it.
+    if (event.detail > 1) event.preventDefault();
   }
 
   async #expand(): Promise<void> {
@@ -215,6 +240,8 @@ export class CartElement extends CartdElement {
 
   async #pay(event: SubmitEvent): Promise<void> {
     event.preventDefault();
+    const shown = (this.#press ?? this.model).quote;
+    this.#press = undefined;
     this.#useForm();
     const appliedCode = this.#applyTypedCode();
     const control = this.#details?.auto ? this.#details.check(event.target as HTMLFormElement) : undefined;
@@ -226,12 +253,25 @@ export class CartElement extends CartdElement {
     }
     const own = shopFields(this);
     if (!own) return;
-    const total = this.model.quote?.total;
+    this.model.choices?.read(this);
     this.#details?.save();
     const url = this.hasAttribute('pay') ? null : this.getAttribute('checkout-url');
-    await this.model.pay(url, total, own, this.getAttribute('target'));
+    await this.model.pay(url, shown?.total, own, this.getAttribute('target'), shown);
     await this.update();
     this.#showProblem();
+    if (!this.model.paying && !this.model.problem) await this.#askForShipping();
+  }
+
+  /** Points out the shipping options if they have appeared only after the press of the order button. */
+  async #askForShipping(): Promise<void> {
+    const option = this.#find('[name=shipping_option]:invalid') as Control | null;
+    if (!option) return;
+    const auto = this.#details?.auto;
+    if (auto) this.#details!.check(option.form!);
+    await this.update();
+    option.focus();
+    option.scrollIntoView({ block: 'center' });
+    if (!auto) option.reportValidity();
   }
 
   /** Applies a code that is still in its field, and returns it. */
@@ -287,6 +327,7 @@ export class CartElement extends CartdElement {
     const focused = this.root.activeElement;
     await this.update();
     this.#reportOrdering();
+    this.#restoreChoices();
     this.#showAddedLine();
     // The focus moves to the heading if its control disappears, as with a removed line.
     if (focused && !focused.isConnected && !this.root.activeElement) this.#find('h2')?.focus({ preventScroll: true });
@@ -303,9 +344,4 @@ export class CartElement extends CartdElement {
   #find(selector: string): HTMLElement | null {
     return this.root.querySelector(selector);
   }
-}
-
-/** The payment button takes the place of other buttons, so a double click on one of those must not press it. */
-function ignoreDoubleClick(event: MouseEvent): void {
-  if (event.detail > 1) event.preventDefault();
 }

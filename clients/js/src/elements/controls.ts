@@ -7,7 +7,7 @@ export type Entry = [name: string, value: string];
 
 const controlSelector = 'input, select, textarea';
 
-const buttonsAndFiles = 'button, [type=button], [type=submit], [type=reset], [type=image], [type=file]';
+export const buttonsAndFiles = 'button, [type=button], [type=submit], [type=reset], [type=image], [type=file]';
 
 /** Matches cartd's fields, also in the spellings that PHP, Rails or ASP.NET take for the same name. */
 const reservedName = /^\W*(checkout.id|cart.token|jwt)([[\]]|$)/i;
@@ -21,6 +21,33 @@ export function entriesOf(control: Control): Entry[] {
   const chosen = control.matches('select') ? findAll<HTMLOptionElement>(control, ':checked:enabled') : [control];
   return chosen.map(({ value }) => [control.name, value]);
 }
+
+export const isCheckable = (control: Control): boolean => control.matches('[type=checkbox], [type=radio]');
+
+/** Makes a control submit `values` if it still offers them, with the events that the page's scripts expect from a shopper. */
+export function setValues(control: Control, values: string[]): void {
+  const before = `${entriesOf(control)}`;
+  if (isCheckable(control)) {
+    if (control.checked === values.length > 0) return;
+    // A radio button is cleared by a click on another.
+    if (values.length || control.type === 'checkbox') control.click();
+    return;
+  }
+  if (control.matches('select')) {
+    const options = findAll<HTMLOptionElement>(control, 'option:enabled');
+    const offered = control.multiple || options.some(({ value }) => values.includes(value));
+    if (!offered) return;
+    for (const option of options) option.selected = values.includes(option.value);
+  } else {
+    // React ignores an event if the value was set through the element's own property.
+    Reflect.set(Object.getPrototypeOf(control), 'value', values[0] ?? '', control);
+  }
+  if (before === `${entriesOf(control)}`) return;
+  for (const type of ['input', 'change']) control.dispatchEvent(new Event(type, { bubbles: true }));
+}
+
+/** Reports whether htmx loads a page for each `submit` event of a form, even for one that was canceled. */
+export const isBoosted = (form: Element): boolean => !!form.closest('[hx-boost], [data-hx-boost]')?.matches('[hx-boost=true], [data-hx-boost=true]');
 
 /** Reports the first invalid control to the shopper, and returns whether all are valid. */
 export const reportValidity = (controls: Control[]): boolean => controls.every((control) => control.reportValidity?.() ?? true);

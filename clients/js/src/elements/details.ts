@@ -5,7 +5,8 @@ import { shopControls, titleOf, type Control } from './controls.js';
 import { inAddress, isAuto } from './fields.js';
 import { Fieldset, type Defaults } from './fieldset.js';
 import type { Model } from './model.js';
-import { onlyOption, shippingView } from './shipping.js';
+import { onlyOption } from './shipping-options.js';
+import { shippingView } from './shipping.js';
 import { faultView } from './validation.js';
 
 export class Details {
@@ -47,11 +48,12 @@ export class Details {
 
   /** Lists the errors of the shop's own controls. Their markup is the page's, so the list follows them, and names each. */
   shopErrorsView(): TemplateResult {
-    const { label } = this.#model.language;
+    const { label, lacks } = this.#model.language;
     const invalid = shopControls(this.#element).filter((control) => this.#shipping.showsErrors && control.matches(':invalid'));
     const texts = invalid.map((control) => {
       const { valueMissing, customError } = control.validity;
-      const text = valueMissing && !customError ? label('required') : control.validationMessage;
+      const usesLabel = valueMissing && !customError && !lacks('label.required');
+      const text = usesLabel ? label('required') : control.validationMessage;
       const name = titleOf(control);
       return name ? label('refused', { text, name }) : text;
     });

@@ -79,6 +79,9 @@ export function fieldsOf(list: string | null, country: string, format: AddressFo
     .map((field) => ({ ...field, variant: format?.variants?.[field.name], choices: field.name === 'region' ? regions : undefined }));
 }
 
+/** Reports whether a list of regions saves codes instead of names. A shop may compute taxes from them. */
+export const savesCodes = (regions: Choice[]): boolean => regions.some(([value, , localName]) => value !== localName);
+
 /** Returns the value of the choice that `text` names, or ''. Autofill and earlier orders may have a state's name or its code. */
 export const choiceFor = (choices: Choice[], text: string): string =>
   choices.find((names) => names.some((name) => name.toLowerCase() === text.trim().toLowerCase()))?.[0] ?? '';

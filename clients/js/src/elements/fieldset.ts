@@ -3,14 +3,13 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { asciiDigits } from '../digits.js';
-import { render } from '../texts.js';
 import type { CartPatch } from '../types.js';
 import type { Control } from './controls.js';
 import { countriesOf } from './countries.js';
-import { autocomplete, choiceFor, fieldsOf, inAddress, isAuto, type Choice, type Field, type Name } from './fields.js';
+import { autocomplete, choiceFor, fieldsOf, inAddress, isAuto, savesCodes, type Choice, type Field, type Name } from './fields.js';
 import { icon } from './icons.js';
 import type { Model } from './model.js';
-import { emailPattern, faultView, fitsPostalPattern, type Fault } from './validation.js';
+import { asciiEmail, emailFaultText, emailPattern, faultText, faultView, fitsPostalPattern, noMatch, type Fault } from './validation.js';
 
 /** The value of the choice for a region that the list lacks. It is never saved. */
 const unlisted = '*';
@@ -40,6 +39,8 @@ export class Fieldset {
   #typing?: Name;
   /** Whether the shopper has chosen to type a region instead of taking one from the list. */
   #typesRegion = false;
+  /** The email as the shopper has typed it. The cart has its domain in ASCII. */
+  #spelling = '';
   /** The last country and postal code at which an order has stopped. */
   #questioned?: string;
   #cartId?: string;
@@ -73,6 +74,7 @@ export class Fieldset {
     if (this.#cartChanged) {
       this.#drafts.clear();
       this.#edited.clear();
+      this.#spelling = '';
       this.#typesRegion = false;
       this.showsErrors = false;
     }
@@ -146,8 +148,23 @@ export class Fieldset {
   /** Reports whether a list's value is typed instead, now or in an earlier visit. */
   #isUnlisted({ name, choices }: Field): boolean {
     if (name !== 'region' || !choices) return false;
-    const saved = !this.#drafts.has(name) && this.#stored(name);
-    return this.#typesRegion || (!!saved && !choiceFor(choices, saved));
+    const stored = this.#stored(name);
+    const storedUnlisted = !!stored && !choiceFor(choices, stored);
+    if (storedUnlisted) return this.#typesRegion || !this.#drafts.has(name);
+    return this.#typesRegion && !savesCodes(choices);
+  }
+
+  /** Returns the text that a field shows. */
+  #textOf(name: Name): string {
+    const text = this.entered(name);
+    const isSavedSpelling = name === 'email' && !this.#drafts.has(name) && asciiEmail(this.#spelling) === text;
+    return isSavedSpelling ? this.#spelling.trim() : text;
+  }
+
+  /** Reports whether a field has a typed email that cannot be saved. */
+  #isMalformed(name: Name): boolean {
+    const draft = name === 'email' && this.#drafts.get(name)?.trim();
+    return !!draft && !asciiEmail(draft);
   }
 
   /** Returns a field's value as it is saved. */
@@ -155,6 +172,7 @@ export class Fieldset {
     const { name, choices } = field;
     const text = this.entered(name).trim();
     if (choices) return choiceFor(choices, text) || (this.#isUnlisted(field) ? text : '');
+    if (name === 'email' && this.#drafts.has(name)) return asciiEmail(text) ?? text;
     return name === 'postal_code' || name === 'phone' ? asciiDigits(text) : text;
   }
 
@@ -164,32 +182,29 @@ export class Fieldset {
     const value = this.#valueOf(field);
     const unfinished = name === this.#typing && !this.showsErrors;
     if (!this.#auto || unfinished) return undefined;
-    if (!value) return required && this.showsErrors ? [language.label('required'), 'error'] : undefined;
-    if (name === 'email' && !emailPattern.test(value)) return [this.#emailRule, 'error'];
+    if (!value) return required && this.showsErrors ? [faultText(language, 'required'), 'error'] : undefined;
+    const breaksPattern = name === 'email' && !emailPattern.test(value);
+    if (breaksPattern || this.#isMalformed(name)) return [emailFaultText(language, value), 'error'];
     const doubtful = name === 'postal_code' && !fitsPostalPattern(value, postalPatterns[this.entered('country')]);
-    return doubtful ? [language.label('postal_code_doubtful'), 'warning'] : undefined;
-  }
-
-  get #emailRule(): string {
-    return render(['validation-failed.email'], {}, this.#model.language)!;
+    return doubtful ? [faultText(language, 'postal_code_doubtful'), 'warning'] : undefined;
   }
 
   /** Handles both `input` and `change`, because some password managers dispatch only the latter. */
   #onEdit(name: Name, event: Event): void {
-    const { value, validity, type, name: controlName } = event.target as Control;
+    const { value, type, name: controlName } = event.target as Control;
     const changesFields = name === 'country' && isAuto(this.#list) && value !== this.entered(name);
     if (changesFields) this.#leaveCountry();
     const choseUnlisted = type === 'select-one' && value === unlisted;
     if (name === 'region') this.#typesRegion = choseUnlisted || controlName !== this.controlName(name);
     this.#drafts.set(name, choseUnlisted ? '' : value);
     this.#edited.add(name);
+    if (name === 'email') this.#spelling = value;
     this.#typing = event.type === 'input' ? name : undefined;
     const deferred = this.#held && inAddress(name);
-    const malformed = name === 'email' && validity.patternMismatch;
     // A default email has no event of its own, and the quote endpoint may be waiting for it.
     const chosen = (other: Name) => other === name || (inAddress(other) ? inAddress(name) : !this.#drafts.has(other));
-    if (!this.#typing && !malformed && !deferred) void this.save(chosen);
-    if (isAuto(this.#list)) this.#model.notify();
+    if (!this.#typing && !this.#isMalformed(name) && !deferred) void this.save(chosen);
+    if (isAuto(this.#list) || name === 'email') this.#model.notify();
   }
 
   #leaveCountry(): void {
@@ -209,9 +224,10 @@ export class Fieldset {
     const { label } = this.#model.language;
     const title = suffix ? label('other_named', { name: label(name, {}, variant) }) : label(name, {}, variant);
     const hasTextField = this.#isUnlisted(field);
-    const text = this.entered(name);
+    const text = this.#textOf(name);
     const chosen = hasTextField ? unlisted : this.#valueOf(field);
-    const options = choices && [['', ''], ...choices, ...(name === 'region' ? [[unlisted, label('other')]] : [])];
+    const listsNames = name === 'region' && choices && !savesCodes(choices);
+    const options = choices && [['', ''], ...choices, ...(listsNames || hasTextField ? [[unlisted, label('other')]] : [])];
     const controlName = this.controlName(name) + suffix;
     // Browsers fill one group at a time, so the email is in the address's group.
     const tokens = autocomplete[name] && !suffix ? `${this.#kind} ${autocomplete[name]}` : 'off';
@@ -219,7 +235,7 @@ export class Fieldset {
     const faultId = fault && `${controlName}-fault`;
     const invalid = fault?.[1] === 'error' || nothing;
     const forEmail = (value: string) => (name === 'email' ? value : nothing);
-    const emailOrBlank = emailPattern.source + (required ? '' : '|\\s*');
+    const emailOrBlank = this.#isMalformed(name) ? noMatch : emailPattern.source + (required ? '' : '|\\s*');
     const pattern = name === 'email' ? emailOrBlank : required ? '.*\\S.*' : nothing;
     const control = options ? html`
       <select part="input" name=${controlName} autocomplete=${tokens} ?required=${required} aria-invalid=${invalid} aria-describedby=${faultId ?? nothing}>
@@ -228,7 +244,7 @@ export class Fieldset {
       ${icon('chevron')}` : html`
       <input part="input" name=${controlName} autocomplete=${tokens} ?required=${required} aria-invalid=${invalid} aria-describedby=${faultId ?? nothing}
         type=${name === 'phone' ? 'tel' : 'text'} inputmode=${forEmail('email')} autocapitalize=${forEmail('none')} spellcheck=${forEmail('false')}
-        pattern=${pattern} title=${this.#auto ? nothing : forEmail(this.#emailRule)} .value=${live(text)}>`;
+        pattern=${pattern} title=${this.#auto ? nothing : forEmail(emailFaultText(this.#model.language))} .value=${live(text)}>`;
 
     // A collapsed field shows only its label. It stays in the tab order, where browsers also fill it.
     const isExtra = !!this.#auto && !required && !regional.includes(name);

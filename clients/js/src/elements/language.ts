@@ -90,7 +90,7 @@ export const defaultLabels = {
   payment_unavailable: 'We cannot start the payment right now. Try again in a moment.',
   payment_limit: 'There have been too many payment attempts. Try again later.',
   payment_failed: 'The payment did not go through. You can try again.',
-  payment_closed: 'This checkout has expired or was canceled. No order was placed.',
+  payment_closed: 'This checkout has expired or was canceled. No order was placed. Any payment for it will be refunded.',
   payment_replaced: 'Another order was placed from this cart. Any second payment will be refunded.',
   payment_waiting: 'Checking your payment…',
   payment_unconfirmed: 'Your payment is not confirmed yet',
@@ -150,6 +150,13 @@ export class Language {
   /** @param variant names a special case, which falls back to the plain label */
   label = (name: Label, values: Record<string, string | number> = {}, variant = ''): string =>
     render([`label.${name}.${variant}`, `label.${name}`], values, this, english)!;
+
+  /** Reports whether the page has translated the labels itself, but not the text `key`. */
+  lacks = (key: string): boolean => {
+    const hasOwnLabels = Object.keys(this.texts).some((name) => name.startsWith('label.'));
+    const isEnglish = /^en\b/.test(this.locale);
+    return hasOwnLabels && !isEnglish && (this.texts[key] ?? this.translation?.[key]) === undefined;
+  };
 
   /** Returns the page's translation of a text from the shop's catalog or quote endpoint, which do not know its language. */
   shopText = (text: string): string => this.texts[`shop.${text}`] ?? text;

@@ -47,7 +47,8 @@ function noticeText({ language, missingTotal: { label } }: Model, message: Quote
 
 /**
  * Shows the last problem, the state of the connection, and the messages about the whole order.
- * @param hideErrors hides the errors that ask for a field, as long as the form is not open
+ * @param hideErrors hides the errors that ask for a field, as long as the form is not open. The others then look like
+ *   hints, because a shop may ask for a field with any code
  * @param hideObstacles hides the other errors, if `obstaclesView` has them
  */
 export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideErrors: boolean; hideObstacles?: boolean }): TemplateResult {
@@ -59,9 +60,13 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
   const alerts = refused.map(({ name, problem }) => language.label('refused', { text: problemText(model, problem), name }));
   if (problem && !refused.some((refusal) => refusal.problem === problem)) alerts.push(problemText(model, problem));
   const isShown = (message: QuoteMessage) => (isObstacle(message) ? !hideObstacles : !hideErrors || message.severity !== 'error');
+  const obstacleStyle = hideErrors ? 'info' : 'error';
   const notices = messages
     .filter((message) => isAboutOrder(message) && isShown(message))
-    .map((message): [string, Severity] => [noticeText(model, message), isObstacle(message) ? 'error' : 'info']);
+    .map((message): Parameters<typeof box> => {
+      const text = noticeText(model, message);
+      return isObstacle(message) ? [text, 'error', obstacleStyle] : [text, 'info'];
+    });
   const canOrder = model.quote?.total && !messages.some(({ severity }) => severity === 'error');
   if (canOrder && model.missingTotal.pressedEarly) notices.push([language.label('total_ready'), 'info']);
   // A read that an overloaded node refuses does not keep the shopper from buying.

@@ -27,11 +27,16 @@ export class MissingTotal {
     const missing = quote ? lacksPricing(quote) && !quote.total : this.#missing;
     const changed = cartChanged || !this.#missing || ordering !== this.#ordering;
     if (changed) this.#waitingSince = performance.now();
-    if (this.#missing && !missing) this.#arrivedAt = performance.now();
+    if (this.#missing && !missing) this.arrivedLate();
     if (!ordering) this.pressedEarly = false;
     this.#missing = missing;
     this.#ordering = ordering;
     return missing && changed;
+  }
+
+  /** Records that a new total has appeared at a moment when the shopper did not expect it. */
+  arrivedLate(): void {
+    this.#arrivedAt = performance.now();
   }
 
   /** Whether the total is missing, or so new that a click cannot have been meant for it. */

@@ -13,6 +13,7 @@ import type { Texts } from '../texts.js';
 import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage } from '../types.js';
 import { Availability } from './availability.js';
 import { BrowserLogin, loginChanged, type BrowserLoginOptions } from './browser-login.js';
+import { Choices } from './choices.js';
 import { post, type Entry } from './controls.js';
 import { despiteOverload } from './busy.js';
 import { loadData } from './data.js';
@@ -23,6 +24,9 @@ import { Language, type LanguageOptions } from './language.js';
 import { MissingTotal } from './missing-total.js';
 import { Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
+import { chargesShipping, skipsShipping } from './shipping-options.js';
+import { StartedPayment } from './started-payment.js';
+import { Typing } from './typing.js';
 import type { PostalPatterns } from './validation.js';
 
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
@@ -46,8 +50,9 @@ export class Model extends EventTarget {
   readonly options: ElementOptions;
   readonly language: Language;
   readonly availability: Availability;
-  readonly payment = new Payment(this);
+  readonly payment: Payment = new Payment(this);
   readonly missingTotal = new MissingTotal();
+  readonly typing = new Typing(() => this.quoting?.resume?.());
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
@@ -59,6 +64,8 @@ export class Model extends EventTarget {
   readonly refusals = new Map<string, { name: string; problem: Problem }>();
   login?: BrowserLogin;
   client?: ShopClient;
+  startedPayment?: StartedPayment;
+  choices?: Choices;
   quoting?: Quoting & Partial<PacedQuoting>;
   /** The quote to show. The previous one stays while the next one loads, so that controls keep their place and focus. */
   quote?: Quote;
@@ -92,6 +99,7 @@ export class Model extends EventTarget {
   #cartId?: string;
   /** The last `selection` that the client was given. */
   #selected?: LineFilter;
+  #wasEmpty = false;
   #loadsFormats = false;
   #leaving?: ReturnType<typeof setTimeout>;
 
@@ -146,6 +154,7 @@ export class Model extends EventTarget {
     const { cart, problem } = this;
     const keepsQuote = this.quoting?.status === 'loading' && cart.id === this.#cartId;
     this.#cartId = cart.id;
+    this.#noteDeferredTotal();
     if (!keepsQuote) this.quote = cart.id ? this.client?.currentQuote : undefined;
     if (this.quote) this.quantityRules = this.quote.quantity_rules;
     const waitBegan = this.missingTotal.update(this.quote, { ordering: this.orderingViews.size > 0, cartChanged: keepsQuote });
@@ -207,7 +216,9 @@ export class Model extends EventTarget {
    * up the message that a price has changed.
    */
   startQuoting(): void {
-    if (this.client) this.quoting ??= keepQuotedAtPace(this.client, this.notify, this.missingTotal.retryDelay);
+    const { client, missingTotal, typing } = this;
+    if (!client) return;
+    this.quoting ??= keepQuotedAtPace(client, this.notify, { pricingDelay: missingTotal.retryDelay, defers: () => typing.defers(client) });
   }
 
   /** Records whether the shopper is in the form of `view`, and so needs the total soon. */
@@ -229,10 +240,9 @@ export class Model extends EventTarget {
    * Opens a checkout at the total that the shopper saw, and posts it to `url` with the shop's `fields`. Without `url`, it
    * pays through the node.
    */
-  async pay(url: string | null, total?: Money | null, fields: Entry[] = [], target: string | null = null): Promise<void> {
+  async pay(url: string | null, total?: Money | null, fields: Entry[] = [], target: string | null = null, shown = this.quote): Promise<void> {
     if (this.paying) return;
     this.paying = true;
-    const shown = this.quote;
     const { unseen } = this.missingTotal;
     this.missingTotal.pressedEarly = false;
     let leaves = true;
@@ -241,11 +251,16 @@ export class Model extends EventTarget {
       if (!client.currentQuote?.total) await client.quote();
       if (this.problem) throw errorOf(this.problem);
       const quote = client.currentQuote;
+      const { shipping_address, shipping_option } = client.current;
       const asShown = total && sameCodeAmounts(shown, quote);
-      // A total that the shopper has seen needs no display quote, because the checkout takes its own.
-      const mustWait = unseen || (!asShown && lacksPricing(quote));
-      if (mustWait) {
-        this.missingTotal.pressedEarly = true;
+      // A total that the shopper has seen needs no display quote, because the checkout takes its own. But only a display
+      // quote lists the shipping options for a new address.
+      const mayLackShipping = shipping_address && !shipping_option && !chargesShipping(shown);
+      const needsPricing = !asShown || mayLackShipping;
+      const lacksQuote = quote ? needsPricing && lacksPricing(quote) : mayLackShipping;
+      const mustChoose = quote && skipsShipping(quote, shipping_option ?? '');
+      if (unseen || lacksQuote || mustChoose) {
+        this.missingTotal.pressedEarly = !mustChoose;
         leaves = false;
         return;
       }
@@ -263,6 +278,15 @@ export class Model extends EventTarget {
     this.#rejection = problem;
     if (problem || !leaves) this.#stopPaying();
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
+  }
+
+  /** A deferred quote arrives just as a shopper who has finished typing presses the order button. */
+  #noteDeferredTotal(): void {
+    const next = this.client?.currentQuote;
+    if (!next) return;
+    const deferred = this.typing.recordQuote(this.client!);
+    const unchanged = next.total?.amount === this.quote?.total?.amount && sameCodeAmounts(this.quote, next);
+    if (deferred && !unchanged) this.missingTotal.arrivedLate();
   }
 
   /** Shows the commands so far. They change the cart before the client stores them and dispatches `change`. */
@@ -352,7 +376,8 @@ export class Model extends EventTarget {
   async #open(): Promise<ShopClient> {
     const { url, currency, reminder } = this.options;
     const store = await defaultStore();
-    const login = new BrowserLogin(this.options, store, this.#loginChanged);
+    this.startedPayment = new StartedPayment(store, url, currency);
+    const login = new BrowserLogin(this.options, store, this.#loginChanged, this.startedPayment.forget);
     this.login = login;
     login.check();
     const [, id, token] = reminder?.match(/^([\w-]+)\.([\w-]+)$/) ?? [];
@@ -361,6 +386,7 @@ export class Model extends EventTarget {
     const linked = handoff?.adopt || (token ? { key: { id, token }, name } : {});
     const client = await openCart({ url, currency, store, credentials: login.credentials, fetch: this.#fetch, lazy: true, ...linked });
     this.client = client;
+    this.choices = new Choices(client, name);
     // After a logout in another tab, only this call distinguishes the same customer's login from a renewed token.
     this.#logIn = client.logIn;
     client.logIn = () => login.announce().then(this.#logIn);
@@ -394,6 +420,14 @@ export class Model extends EventTarget {
       this.#following = true;
       client.follow();
     }
+    this.choices!.checkCart();
+    // A payment in an app or in another browser may have emptied the cart.
+    const empty = !this.lines.length;
+    if (empty && !this.#wasEmpty && !this.payment.step) {
+      void this.payment.check();
+      void this.choices!.checkOrder();
+    }
+    this.#wasEmpty = empty;
     this.notify();
   }
 }

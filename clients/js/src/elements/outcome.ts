@@ -1,6 +1,5 @@
 // Renders the state of a payment, and the order once it is placed.
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { navigate } from './controls.js';
 import { icon } from './icons.js';
 import type { Label } from './language.js';
 import { goodsView } from './lines.js';
@@ -25,7 +24,7 @@ export function outcomeView(model: Model, cart: Cart): TemplateResult {
   const button = (name: Label, action: () => void, primary?: boolean) => html`
     <button part=${primary ? 'button' : 'secondary-button'} class=${primary ? 'primary' : 'secondary'}
       @click=${(event: MouseEvent) => event.detail > 1 || action()}>${label(name)}</button>`;
-  const resume = () => navigate(payment.result!.url!, cart.getAttribute('target'));
+  const resume = () => payment.resume(cart.getAttribute('target'));
   const next = checkout ? button('continue_payment', resume, true) : button('check_again', payment.checkAgain, true);
   const returnsToCart = model.lines.length && (cart.inline || !placed);
   const close = cart.inline ? nothing : button('continue', () => cart.close());

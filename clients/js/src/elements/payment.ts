@@ -1,9 +1,11 @@
 // Takes a checkout through the shop's payment endpoint, and follows its payment after the shopper has returned.
 import { errorOf, sleep, withJitter, type Failure } from '../request.js';
+import type { ShopClient } from '../shop.js';
 import type { PayResult, Problem } from '../types.js';
+import type { Choices } from './choices.js';
 import { navigate, type Entry } from './controls.js';
 import type { Label } from './language.js';
-import type { Model } from './model.js';
+import type { StartedPayment } from './started-payment.js';
 
 /** The parameter of the page's URL that names the checkout. The shop's endpoint adds it to the provider's return URL. */
 const parameter = 'cartd_checkout';
@@ -24,6 +26,18 @@ export type PaymentProblem = Problem & { label?: Exclude<Label, 'cart_unreachabl
  * - `thanks`: the order is placed.
  */
 export type Step = Extract<Label, 'payment_waiting' | 'payment_unconfirmed' | 'payment_open' | 'payment_unknown' | 'thanks'>;
+
+/** The part of the model that a payment uses. `client`, `startedPayment` and `choices` are set before `opened` resolves. */
+interface PaymentModel {
+  readonly opened: Promise<ShopClient>;
+  readonly client?: ShopClient;
+  readonly startedPayment?: StartedPayment;
+  readonly choices?: Choices;
+  readonly payingView?: EventTarget;
+  readonly paying: boolean;
+  problem?: PaymentProblem;
+  notify(): void;
+}
 
 const isWebURL = (url = '') => /^https?:\/\//i.test(url);
 
@@ -56,15 +70,17 @@ export class Payment {
   result?: PayResult;
   /** Whether the cart has yet to open, and to move the focus to the step or the problem. */
   needsAttention = false;
-  readonly #model: Model;
+  readonly #model: PaymentModel;
   /** The checkout that `step` is about. */
   #id?: string;
   /** The number of the latest run of checks. An earlier run ends without an effect. */
   #run = 0;
   /** The last checkout for which `cartd-order` was dispatched. */
   #reported?: string;
+  /** The page's URL when `#id` was set. */
+  #href?: string;
 
-  constructor(model: Model) {
+  constructor(model: PaymentModel) {
     this.#model = model;
     // The shopper may have paid in another tab or app, or come back with the Back button.
     document.addEventListener('visibilitychange', () => !document.hidden && this.step !== 'thanks' && this.check());
@@ -77,7 +93,10 @@ export class Payment {
     const result = await pay().catch((error: Failure) => (error.problem?.type || error.retryAfter ? Promise.reject(error) : pay())).catch(explain);
     const problem = problemOf(result);
     if (problem) throw errorOf(problem);
+    this.#model.choices!.keep(result.checkout);
     if (result.status === 'action-required') {
+      this.#run++; // A check of the previous attempt must not forget this one.
+      await this.#model.startedPayment!.remember(id);
       // The Back button may have restored this page while the request was in flight.
       if (this.#model.paying) navigate(result.url!, target);
       return this.#model.paying;
@@ -88,10 +107,18 @@ export class Payment {
     return false;
   }
 
-  /** Follows the checkout that the page's URL names, if any. */
+  /** Returns to the provider's page of the open payment. */
+  async resume(target: string | null): Promise<void> {
+    const { checkout, url } = this.result!;
+    await this.#model.startedPayment!.remember(checkout.id);
+    navigate(url!, target);
+  }
+
+  /** Follows the checkout that the page's URL names, or else looks for a payment that this browser has started. */
   readURL(): void {
     const id = new URLSearchParams(location.search).get(parameter)?.match(/^[\w-]+/)?.[0];
-    if (id === this.#id) return;
+    const unchanged = id ? id === this.#id : location.href === this.#href;
+    if (unchanged) return;
     this.#follow(id);
     void this.check();
   }
@@ -109,19 +136,21 @@ export class Payment {
 
   /** Checks the payment, if there is one, until it has a result or the time is up. */
   async check(): Promise<void> {
-    const id = this.#id;
     const run = ++this.#run;
     const deadline = performance.now() + pollTime;
+    const client = await this.#model.opened;
+    const id = this.#id ?? (await this.#startedId());
     // Only the first response may have the shop's message, so a run that has been replaced must not ask.
-    const client = id && (await this.#model.opened);
-    while (client && run === this.#run) {
+    while (id && run === this.#run) {
       const outcome = await client.settleCheckout(id).catch((error: Failure) => error);
       if (run !== this.#run) return;
       let delay = pollInterval;
       if (outcome instanceof Error) {
         // A customer's token may still arrive. The model then checks again.
-        if ([401, 403, 404, 410].includes(outcome.problem?.status!)) return this.#set('payment_unknown');
+        if ([401, 403, 404, 410].includes(outcome.problem?.status!)) return this.#set(this.#id ? 'payment_unknown' : undefined);
         delay = Math.max(delay, withJitter(outcome.retryAfter ?? 0));
+      } else if (!this.#id) {
+        return this.#recall(outcome);
       } else if (!this.#show(outcome)) {
         return;
       }
@@ -130,11 +159,29 @@ export class Payment {
     }
   }
 
+  /** Returns the checkout of the payment that this browser has started, if the shopper could see its result now. */
+  async #startedId(): Promise<string | undefined> {
+    return this.#model.payingView && !document.hidden ? this.#model.startedPayment!.read() : undefined;
+  }
+
+  /** Shows the result of the payment that this browser has started, once, if it is paid or processing. */
+  async #recall(result: PayResult): Promise<void> {
+    const { status, checkout } = result;
+    // An attempt that this page is just starting counts as processing too.
+    const undecided = this.#model.paying ? status !== 'completed' : status === 'action-required';
+    if (undecided || document.hidden) return;
+    const taken = await this.#model.startedPayment!.take(checkout.id);
+    if (!taken || this.#id || problemOf(result)) return;
+    this.#switchTo(checkout.id);
+    if (this.#show(result)) void this.check();
+  }
+
   /** Shows a result, and reports whether the payment is still processing. */
   #show(result: PayResult): boolean {
     const { status, checkout } = result;
     const problem = problemOf(result);
     this.result = result;
+    if (status !== 'action-required') void this.#model.startedPayment!.take(checkout.id);
     if (problem) {
       this.#model.problem = problem;
       this.#follow();
@@ -143,6 +190,7 @@ export class Payment {
       this.#set('thanks');
       if (this.#reported === checkout.id) return false;
       this.#reported = checkout.id;
+      this.#model.choices!.forget();
       this.needsAttention = true; // The shopper may have closed the drawer while waiting.
       this.#model.payingView?.dispatchEvent(new CustomEvent('cartd-order', { bubbles: true, composed: true, detail: { checkout } }));
     } else {
@@ -160,6 +208,13 @@ export class Payment {
       // A frame without a URL of its own cannot change it.
       if (isWebURL(url.href)) history.replaceState(history.state, '', url);
     }
+    // The shopper sees the result here, so no other page must show it.
+    if (id) void this.#model.opened.then(() => this.#model.startedPayment!.take(id));
+    this.#switchTo(id);
+  }
+
+  #switchTo(id?: string): void {
+    this.#href = location.href;
     this.#id = id;
     this.#run++;
     this.needsAttention = !!id;

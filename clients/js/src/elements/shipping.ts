@@ -2,22 +2,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Quote } from '../types.js';
 import type { Model } from './model.js';
-import { faultView } from './validation.js';
-
-/** Returns the listed option that `chosen` stands for. As in a node, `locker:4711` is `locker` if that amount is charged. */
-function listedOption({ shipping_options, adjustments }: Quote, chosen = ''): string | undefined {
-  if (shipping_options.some(({ id }) => id === chosen)) return chosen;
-  const charged = adjustments.filter(({ type }) => type === 'shipping').reduce((sum, { amount }) => sum + amount.amount, 0);
-  const hasSuffix = (id: string) => chosen.startsWith(`${id}:`) && chosen !== `${id}:`;
-  return shipping_options.find(({ id, amount }) => hasSuffix(id) && amount.amount === charged)?.id;
-}
-
-/** Returns the option to choose for the shopper, if there is only one. A choice of that option with a suffix stays. */
-export function onlyOption({ shipping_options: [first, second] }: Quote, chosen = ''): string | undefined {
-  return first && !second && !`${chosen}:`.startsWith(`${first.id}:`) ? first.id : undefined;
-}
+import { listedOption } from './shipping-options.js';
+import { faultText, faultView } from './validation.js';
 
 /** @param showsErrors is set once the shopper has tried to order */
 export function shippingView(model: Model, showsErrors: boolean): TemplateResult {
@@ -35,6 +22,6 @@ export function shippingView(model: Model, showsErrors: boolean): TemplateResult
           <span>${language.shopText(label)}</span>
           <span class="price" translate=${amount.amount ? 'no' : 'yes'}>${amount.amount ? language.money(amount) : language.label('free')}</span>
         </label>`)}
-      ${missing ? faultView([language.label('choose_shipping'), 'error'], 'shipping-fault') : nothing}
+      ${missing ? faultView([faultText(language, 'choose_shipping'), 'error'], 'shipping-fault') : nothing}
     </fieldset>`;
 }

@@ -1,0 +1,135 @@
+// Keeps the values of the shop's own controls in sessionStorage, because the return from a failed payment loads a new page.
+import { sold } from '../purchases.js';
+import type { Failure } from '../request.js';
+import type { ShopClient } from '../shop.js';
+import type { Checkout } from '../types.js';
+import { buttonsAndFiles, entriesOf, isCheckable, setValues, shopControls, type Control } from './controls.js';
+
+/** What each control submits, by the key from `keyedControls`. */
+type Values = Record<string, string[]>;
+
+interface Kept {
+  cart: string;
+  checkout: string;
+  values: Values;
+}
+
+/** Matches secrets, values that the page sets, and consent that the shopper must give for each order. */
+const skipped = `${buttonsAndFiles}, [type=password], [type=hidden], [hidden], [type=checkbox][required]`;
+const skippedAutocomplete = /(^|\s)(off|cc-\S+|one-time-code|\w+-password)(\s|$)/i;
+
+function mayKeep(control: Control): boolean {
+  // A CAPTCHA has its token in an invisible text field. An invisible checkbox or list usually has a styled stand-in.
+  const isHiddenText = !isCheckable(control) && !control.matches('select') && !control.getClientRects().length;
+  const optedOut = skippedAutocomplete.test(control.getAttribute('autocomplete') ?? '');
+  return !!control.name && !control.matches(skipped) && !isHiddenText && !optedOut;
+}
+
+/** Returns the shop's controls, each with a key that identifies it on the next page. */
+function keyedControls(view: Element): [key: string, control: Control][] {
+  return shopControls(view).map((control, _, all) => {
+    const namesakes = all.filter(({ name }) => name === control.name);
+    return [`${control.name}=${isCheckable(control) ? control.value : namesakes.indexOf(control)}`, control];
+  });
+}
+
+const valuesOf = (control: Control): string[] => entriesOf(control).map(([, value]) => value);
+
+export class Choices {
+  readonly #client: ShopClient;
+  readonly #name: string;
+  /** The values at the last press of the order button. */
+  #submitted: Values = {};
+  /** The controls that already have the shopper's values. */
+  readonly #current = new WeakSet<Control>();
+  /** The page's own values of the controls that were restored. */
+  readonly #originals = new Map<Control, string[]>();
+
+  constructor(client: ShopClient, name: string) {
+    this.#client = client;
+    this.#name = `${name} fields`;
+  }
+
+  /** Reads a cart element's controls for the next `keep`. */
+  read(view: Element): void {
+    for (const control of shopControls(view)) this.#current.add(control);
+    this.#submitted = this.#valuesIn(view);
+  }
+
+  /** Stores the values with which a payment has started. */
+  keep({ id, cart_id }: Checkout): void {
+    const values = this.#submitted;
+    this.#store(Object.keys(values).length ? { cart: cart_id, checkout: id, values } : undefined);
+  }
+
+  /** Stores a later change, so that the next page does not undo it. */
+  update(view: Element): void {
+    const kept = this.#load();
+    if (kept) this.#store({ ...kept, values: { ...kept.values, ...this.#valuesIn(view) } });
+  }
+
+  /** Gives the stored values to those controls of a visible form that have not had them yet. */
+  restore(view: Element): void {
+    const kept = this.#load();
+    if (!kept) return;
+    const isFirst = !this.#originals.size;
+    // All values are read first, because a radio button changes its group.
+    const controls = keyedControls(view).map(([key, control]) => ({ control, values: kept.values[key], original: valuesOf(control) }));
+    for (const { control, values, original } of controls) {
+      if (this.#current.has(control) || !mayKeep(control)) continue;
+      this.#current.add(control);
+      if (!values) continue;
+      this.#originals.set(control, original);
+      setValues(control, values);
+    }
+    if (isFirst && this.#originals.size) void this.checkOrder();
+  }
+
+  /** Forgets the values if the client has left their cart, as after a logout or an erasure. */
+  checkCart(): void {
+    const { key, current } = this.#client;
+    if (key && key.id === this.#load()?.cart) return;
+    // A guest who logs in keeps the values that are on screen.
+    const loggedIn = !!current.customer_id;
+    if (loggedIn) this.#store();
+    else this.forget();
+  }
+
+  /** Forgets the values if their order was placed or erased elsewhere. A customer's cart keeps its id through both. */
+  async checkOrder(): Promise<void> {
+    const id = this.#load()?.checkout;
+    if (!id) return;
+    const ended = await this.#client.readCheckout(id).then(sold, ({ problem }: Failure) => problem?.status === 404);
+    if (ended && this.#load()?.checkout === id) this.forget();
+  }
+
+  /** Removes the values from the storage, and from the controls that got them from there. */
+  forget(): void {
+    const originals = [...this.#originals];
+    this.#originals.clear();
+    this.#store();
+    for (const [control, values] of originals) setValues(control, values);
+  }
+
+  #valuesIn(view: Element): Values {
+    const controls = keyedControls(view).filter(([, control]) => this.#current.has(control) && mayKeep(control) && !control.disabled);
+    return Object.fromEntries(controls.map(([key, control]) => [key, valuesOf(control)]));
+  }
+
+  #load(): Kept | undefined {
+    try {
+      return JSON.parse(sessionStorage.getItem(this.#name)!) ?? undefined;
+    } catch {
+      return undefined; // The browser blocks site data.
+    }
+  }
+
+  #store(kept?: Kept): void {
+    try {
+      sessionStorage.removeItem(this.#name);
+      if (kept) sessionStorage.setItem(this.#name, JSON.stringify(kept));
+    } catch {
+      // A storage that is blocked or full must not stop the payment.
+    }
+  }
+}

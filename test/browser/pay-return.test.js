@@ -1,0 +1,170 @@
+// Tests what <cartd-cart pay> remembers while the shopper is on the provider's page.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { eventually, inBrowser, server } from './harness.js';
+import { alert, atBank, setJWT, step, Visit } from './pay-visit.js';
+import { expectText } from './shop.js';
+import { button, desktop, expectCount, expectTotal, jwtFor, node } from './static.js';
+
+const inline = { attributes: 'inline' };
+
+/** A read of the cart can overlap a logout or an erasure. */
+const losesCart = { ...desktop, expected: /\b(404|410)\b.*\/v1\// };
+
+async function asShop(key, method, path) {
+  const response = await fetch(`${node}/v1${path}`, { method, headers: { Authorization: `Bearer ${key}` } });
+  assert.ok(response.ok, await response.text());
+}
+
+/** Completes the order without the browser, as a provider's webhook does. */
+function payInApp(visit) {
+  const payment = visit.payments.at(-1);
+  payment.state = 'paid';
+  return asShop(process.env.STOREFRONT_KEY, 'POST', `/checkouts/${payment.checkout_id}/settle`);
+}
+
+const startedIn = (page) => page.locator('cartd-cart:defined').evaluate(async ({ model }) => {
+  await model.opened;
+  return model.startedPayment.read();
+});
+
+const settled = (page) => page.waitForResponse((response) => response.url().endsWith('/settle') && response.status() === 200);
+
+for (const [shopper, options] of [['guest', inline], ['customer', { jwt: jwtFor(randomUUID()) }]]) {
+  inBrowser(`a ${shopper} who has paid in an app sees the order once, in any tab`, desktop, async (page) => {
+    const visit = await atBank(page, options);
+    await payInApp(visit);
+    const tab = await page.context().newPage();
+    await tab.goto(visit.path);
+    await visit.expectThanks(tab);
+    await tab.locator('cartd-cart').evaluate((cart) => cart.setAttribute('countries', 'DE'));
+    await visit.expectThanks(tab);
+    assert.deepEqual(await tab.evaluate('orders'), [visit.payments[0].order_id]);
+    assert.equal(tab.url(), server + visit.path);
+    assert.equal(await startedIn(tab), undefined);
+  });
+}
+
+inBrowser('Back before paying shows the form, and a later payment replaces it', desktop, async (page) => {
+  const visit = await atBank(page, inline);
+  await Promise.all([settled(page), page.goBack()]);
+  await expectTotal(page, '€18.90');
+  await button(page, 'Continue to payment').waitFor();
+  await payInApp(visit);
+  await visit.expectThanks();
+});
+
+inBrowser('a continued payment that is processing is shown, despite a failed check', { ...desktop, expected: /ERR_FAILED.*settle/ }, async (page) => {
+  const visit = await atBank(page);
+  await visit.return();
+  await button(page, 'Continue payment').click();
+  await page.waitForURL(`${server}/bank?*`);
+  visit.payments[0].state = 'processing';
+  await page.route('**/settle', (route) => route.abort(), { times: 1 });
+  await page.goto(visit.path);
+  await expectText(step(page), /^Checking your payment/);
+  visit.payments[0].state = 'paid';
+  await visit.expectThanks();
+});
+
+for (const [event, cause] of Object.entries({
+  'a logout': (visit) => visit.render(inline),
+  'an hour': ({ page }) => page.clock.setSystemTime(Date.now() + 3600_000),
+  'a failure': (visit) => (visit.payments[0].state = 'failed'),
+  'a return with its id': (visit) => visit.return({ state: 'paid' }).then(() => visit.expectThanks()),
+})) {
+  inBrowser(`a started payment is forgotten after ${event}`, losesCart, async (page) => {
+    const visit = await atBank(page, { ...inline, jwt: jwtFor(randomUUID()) });
+    await cause(visit);
+    await page.goto(visit.path);
+    await eventually(async () => assert.equal(await startedIn(page), undefined));
+    await page.getByRole('heading', { name: 'Your cart' }).waitFor();
+    assert.equal(await alert(page).count(), 0);
+    assert.deepEqual(await page.evaluate('orders'), []);
+  });
+}
+
+const storageOf = (page) => page.evaluate(() => Object.values(sessionStorage).join());
+const control = (page, name) => page.locator(`[name=${name}]`);
+const expectValue = (locator, value) => eventually(async () => assert.equal(await locator.inputValue(), value));
+
+async function decline(visit) {
+  await visit.goToBank();
+  await visit.return({ state: 'failed' });
+  await expectText(alert(visit.page), /did not go through/);
+  await visit.showForm();
+}
+
+inBrowser("the shop's fields survive a declined card, except secrets and consent", desktop, async (page) => {
+  const secrets = ['type="password"', 'type="hidden"', 'style="display:none"',
+    ...['OFF', 'billing cc-number', 'one-time-code', 'new-password'].map((tokens) => `autocomplete="${tokens}"`)];
+  const children = `<p slot="fields">
+    <input type="checkbox" name="gift" onchange="setTimeout(() => this.after(Object.assign(document.createElement('textarea'), { name: 'greeting' })))">
+    <input type="checkbox" name="news" checked><input type="checkbox" name="terms" required><input name="guest"><input name="guest">
+    <input type="radio" name="method" value="card" checked><input type="radio" name="method" value="bank">
+    <select name="day"><option>Monday<option>Friday<option>Sunday</select><select name="extras" multiple><option selected>a<option>b<option>c</select>
+    ${secrets.map((attribute) => `<input name="secret" ${attribute}>`).join('')}</p>`;
+  const visit = await new Visit(page, { children }).fill();
+  for (const name of ['gift', 'news', 'terms', 'method']) await control(page, name).last().click();
+  await control(page, 'greeting').fill('Happy birthday');
+  await control(page, 'guest').last().fill('Bea');
+  await control(page, 'day').selectOption('Friday');
+  await control(page, 'extras').selectOption(['b', 'c']);
+  await control(page, 'secret').evaluateAll((all) => all.forEach((input) => (input.value = 'secret')));
+  await decline(visit);
+  await expectValue(control(page, 'day'), 'Friday');
+  assert.doesNotMatch(await storageOf(page), /secret|terms/);
+
+  await control(page, 'day').selectOption('Sunday');
+  await page.reload();
+  await button(page, 'Items in your cart: 1').click();
+  await visit.showForm();
+  await expectValue(control(page, 'greeting'), 'Happy birthday');
+  await control(page, 'terms').click();
+  await visit.goToBank();
+  const [first, second] = visit.payments;
+  assert.deepEqual(second.fields, { ...first.fields, day: 'Sunday', secret: secrets.map(() => '').join(', ') });
+  await visit.return({ state: 'paid' });
+  await visit.expectThanks();
+  assert.equal(await storageOf(page), '');
+});
+
+const withGreeting = { ...inline, children: '<input slot="fields" name="greeting" value="Hello">' };
+
+for (const [event, cause] of Object.entries({
+  'a logout': ({ page }) => setJWT(page, ''),
+  'an erasure': (_, customer) => asShop(process.env.ADMIN_KEY, 'DELETE', `/customers/${customer}`),
+  'an order in another tab': async (visit) => {
+    await visit.goToBank();
+    await payInApp(visit);
+    const tab = await visit.page.context().newPage();
+    await tab.goto(visit.path);
+    await visit.expectThanks(tab);
+    await expectCount(tab, 0);
+    await button(tab, 'Add to cart').click();
+    await expectTotal(tab, '€18.90');
+    await visit.page.goto(visit.path);
+  },
+})) {
+  inBrowser(`the shop's fields are forgotten after ${event}`, losesCart, async (page) => {
+    const customer = randomUUID();
+    const visit = await new Visit(page, { ...withGreeting, jwt: jwtFor(customer) }).fill();
+    await control(page, 'greeting').fill('For Bea');
+    await decline(visit);
+    await expectValue(control(page, 'greeting'), 'For Bea');
+    await cause(visit, customer);
+    await eventually(async () => assert.equal(await storageOf(page), ''));
+    await expectValue(control(page, 'greeting'), 'Hello');
+  });
+}
+
+inBrowser('a blocked sessionStorage does not stop the payment', desktop, async (page) => {
+  await page.addInitScript(() => Object.defineProperty(globalThis, 'sessionStorage', {
+    get() {
+      throw new DOMException('blocked', 'SecurityError');
+    },
+  }));
+  const visit = await atBank(page, withGreeting);
+  await visit.return({ state: 'paid' });
+  await visit.expectThanks();
+});
