@@ -68,7 +68,7 @@ for (const [name, quote] of Object.entries({
   });
 }
 
-inBrowser('a total that changes while the order button is down is not ordered', desktop, async (page) => {
+inBrowser('a total that changes while the order button is down is not ordered', { ...desktop, expected: /\b409\b.*checkout/ }, async (page) => {
   endpoints.quote = taxByPostalCode;
   const visit = await typePostalCodeLast(page);
   await orderButton(page).hover();

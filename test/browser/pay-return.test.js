@@ -102,13 +102,15 @@ inBrowser("the shop's fields survive a declined card, except secrets and consent
     <input type="checkbox" name="gift" onchange="setTimeout(() => this.after(Object.assign(document.createElement('textarea'), { name: 'greeting' })))">
     <input type="checkbox" name="news" checked><input type="checkbox" name="terms" required><input name="guest"><input name="guest">
     <input type="radio" name="method" value="card" checked><input type="radio" name="method" value="bank">
-    <select name="day"><option>Monday<option>Friday<option>Sunday</select><select name="extras" multiple><option selected>a<option>b<option>c</select>
+    <select name="day" onchange="setTimeout(() => (hour.innerHTML ||= '<option>9<option>14'))"><option>Monday<option>Friday<option>Sunday</select>
+    <select name="hour" id="hour"></select><select name="extras" multiple><option selected>a<option>b<option>c</select>
     ${secrets.map((attribute) => `<input name="secret" ${attribute}>`).join('')}</p>`;
   const visit = await new Visit(page, { children }).fill();
   for (const name of ['gift', 'news', 'terms', 'method']) await control(page, name).last().click();
   await control(page, 'greeting').fill('Happy birthday');
   await control(page, 'guest').last().fill('Bea');
   await control(page, 'day').selectOption('Friday');
+  await control(page, 'hour').selectOption('14');
   await control(page, 'extras').selectOption(['b', 'c']);
   await control(page, 'secret').evaluateAll((all) => all.forEach((input) => (input.value = 'secret')));
   await decline(visit);

@@ -198,7 +198,7 @@ export class CartElement extends CartdElement {
     return html`
       <form id="order" ?novalidate=${details.auto} @focusin=${this.#useForm} @focusout=${typing.onLeave} @input=${typing.onInput}
         @submit=${this.#pay}>${details.view()}</form>
-      <slot name="fields" @focusin=${this.#useForm} @input=${this.update} @change=${() => choices?.update(this)}></slot>
+      <slot name="fields" @focusin=${this.#useForm} @input=${this.update} @change=${(event: Event) => choices?.update(this, event.target as Control)}></slot>
       ${details.shopErrorsView()}`;
   }
 

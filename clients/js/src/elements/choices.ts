@@ -3,7 +3,7 @@ import { sold } from '../purchases.js';
 import type { Failure } from '../request.js';
 import type { ShopClient } from '../shop.js';
 import type { Checkout } from '../types.js';
-import { buttonsAndFiles, entriesOf, isCheckable, setValues, shopControls, type Control } from './controls.js';
+import { buttonsAndFiles, entriesOf, isCheckable, offers, setValues, shopControls, type Control } from './controls.js';
 
 /** What each control submits, by the key from `keyedControls`. */
 type Values = Record<string, string[]>;
@@ -63,7 +63,8 @@ export class Choices {
   }
 
   /** Stores a later change, so that the next page does not undo it. */
-  update(view: Element): void {
+  update(view: Element, changed: Control): void {
+    this.#current.add(changed);
     const kept = this.#load();
     if (kept) this.#store({ ...kept, values: { ...kept.values, ...this.#valuesIn(view) } });
   }
@@ -76,7 +77,8 @@ export class Choices {
     // All values are read first, because a radio button changes its group.
     const controls = keyedControls(view).map(([key, control]) => ({ control, values: kept.values[key], original: valuesOf(control) }));
     for (const { control, values, original } of controls) {
-      if (this.#current.has(control) || !mayKeep(control)) continue;
+      // The page may still enable a control, or load its options.
+      if (this.#current.has(control) || !mayKeep(control) || !offers(control, values ?? [])) continue;
       this.#current.add(control);
       if (!values) continue;
       this.#originals.set(control, original);

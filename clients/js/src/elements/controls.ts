@@ -24,7 +24,14 @@ export function entriesOf(control: Control): Entry[] {
 
 export const isCheckable = (control: Control): boolean => control.matches('[type=checkbox], [type=radio]');
 
-/** Makes a control submit `values` if it still offers them, with the events that the page's scripts expect from a shopper. */
+/** Reports whether a shopper could make a control submit `values` now. */
+export function offers(control: Control, values: string[]): boolean {
+  if (control.matches(':disabled')) return false;
+  if (!control.matches('select') || !values.length) return true;
+  return findAll<Control>(control, 'option:enabled').some(({ value }) => values.includes(value));
+}
+
+/** Makes a control submit `values`, with the events that the page's scripts expect from a shopper. */
 export function setValues(control: Control, values: string[]): void {
   const before = `${entriesOf(control)}`;
   if (isCheckable(control)) {
@@ -34,10 +41,10 @@ export function setValues(control: Control, values: string[]): void {
     return;
   }
   if (control.matches('select')) {
-    const options = findAll<HTMLOptionElement>(control, 'option:enabled');
-    const offered = control.multiple || options.some(({ value }) => values.includes(value));
-    if (!offered) return;
-    for (const option of options) option.selected = values.includes(option.value);
+    const chosen = findAll<HTMLOptionElement>(control, 'option:enabled').filter(({ value }) => values.includes(value));
+    // Without a choice, a list returns to its disabled placeholder.
+    const usesDefault = !chosen.length && !control.multiple;
+    for (const option of findAll<HTMLOptionElement>(control, 'option')) option.selected = usesDefault ? option.defaultSelected : chosen.includes(option);
   } else {
     // React ignores an event if the value was set through the element's own property.
     Reflect.set(Object.getPrototypeOf(control), 'value', values[0] ?? '', control);
