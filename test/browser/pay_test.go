@@ -12,7 +12,7 @@ import (
 
 // TestPay tests <cartd-cart pay> against a node whose shop is in pay-shop.js.
 func TestPay(t *testing.T) {
-	runPayShop(t, "pay")
+	runPayShop(t, []string{"pay", "pay-return", "pay-form"})
 }
 
 // TestSameOrigin tests the proxies' configurations in docs/same-origin.md.
@@ -22,13 +22,13 @@ func TestSameOrigin(t *testing.T) {
 			t.Setenv("PROXY", testutil.Tool(t, proxy))
 			t.Setenv("PROXY_ADDRESS", harness.FreeAddress(t))
 			t.Setenv("PROXY_DIR", t.TempDir())
-			runPayShop(t, "same-origin")
+			runPayShop(t, []string{"same-origin"})
 		})
 	}
 }
 
-// runPayShop starts a node for the shop in pay-shop.js, and runs the file <suite>.test.js.
-func runPayShop(t *testing.T, suite string) {
+// runPayShop starts a node for the shop in pay-shop.js, and runs the file <suite>.test.js of each suite.
+func runPayShop(t *testing.T, suites []string) {
 	cartd, _ := harness.Build(t)
 	chromium := findChromium(t)
 	readSources(t)
@@ -38,11 +38,20 @@ func runPayShop(t *testing.T, suite string) {
 		products  = "sku,title,price,currency,sales_limit\nMUG,Stoneware mug,14.00,EUR,\nLAMP,Brass lamp,45.00,EUR,1\n"
 	)
 	shop := "http://" + harness.FreeAddress(t)
+	admin, adminLine := harness.APIKey(t, "--scope", "admin")
+	storefront, storefrontLine := harness.APIKey(t, "--scope", "storefront")
 	node := start(t, cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir(),
 		"--products", filetest.New(t, products), "--products-stock", "--cors-origin", shop,
+		"--api-keys-file", filetest.New(t, adminLine+storefrontLine),
 		"--quote-url", shop+"/quote", "--payment-url", shop+"/payment",
 		"--webhook-secret-file", filetest.New(t, "whsec_YSBzZWNyZXQgdGhhdCBvbmx5IHRoZXNlIHRlc3RzIHVzZQ=="),
 		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
 		"--rate-limit", "0", "--quote-timeout", "10s", "--ledger-timeout", "10s")
-	runTests(t, suite, "CARTD_URL="+shop, "NODE_URL="+node, "CHROMIUM="+chromium, "CARTD_JWT_ISSUER="+issuer, "CARTD_JWT_SECRET="+jwtSecret)
+	env := []string{
+		"CARTD_URL=" + shop, "NODE_URL=" + node, "CHROMIUM=" + chromium,
+		"CARTD_JWT_ISSUER=" + issuer, "CARTD_JWT_SECRET=" + jwtSecret, "ADMIN_KEY=" + admin, "STOREFRONT_KEY=" + storefront,
+	}
+	for _, name := range suites {
+		t.Run(name, func(t *testing.T) { runTests(t, name, env...) })
+	}
 }
