@@ -147,6 +147,7 @@ func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
 	if c.Payment != nil {
 		attempt = strconv.Itoa(payment.Attempt)
 	}
+	address := orEmpty(cmp.Or(c.ShippingAddress, c.BillingAddress))
 	var header, record []string
 	for _, column := range [][2]string{
 		{"checkout_id", textCell(c.ID)},
@@ -167,6 +168,7 @@ func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
 		{"payment_attempt", attempt},
 		{"payment_state", textCell(string(payment.State))},
 		{"payment_reference", textCell(orEmpty(payment.Reference))},
+		{"country", textCell(address.Country)},
 	} {
 		header, record = append(header, column[0]), append(record, column[1])
 	}

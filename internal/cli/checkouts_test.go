@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"cartd/api"
 )
 
 const (
@@ -53,9 +55,9 @@ CHECKOUT                STATE      OPENED (UTC)         COMPLETED (UTC)         
 p3Xk0mJ1RZ6uYw8dTq2LbA  open       2026-03-02 08:00:00  -                                 -  -          -                 -
 `,
 		"list --csv": `
-checkout_id,state,order_id,customer_id,email,opened_utc,completed_utc,currency,subtotal,discount,shipping,tax,fee,total,included_tax,payment_attempt,payment_state,payment_reference
-'-3Xk0mJ1RZ6uYw8dTq2LbA,completed,'=1+1\u001b[2J,zoë;'@SUM(A1),zoe@shop.example,2026-03-01 12:00:00,2026-03-01 12:02:00,EUR,28.00,-0.05,4.90,0.00,0.00,32.85,5.24,2,completed,pi_1
-p3Xk0mJ1RZ6uYw8dTq2LbA,open,,,,2026-03-02 08:00:00,,JPY,700,0,0,0,0,,0,,,
+checkout_id,state,order_id,customer_id,email,opened_utc,completed_utc,currency,subtotal,discount,shipping,tax,fee,total,included_tax,payment_attempt,payment_state,payment_reference,country
+'-3Xk0mJ1RZ6uYw8dTq2LbA,completed,'=1+1\u001b[2J,zoë;'@SUM(A1),zoe@shop.example,2026-03-01 12:00:00,2026-03-01 12:02:00,EUR,28.00,-0.05,4.90,0.00,0.00,32.85,5.24,2,completed,pi_1,DE
+p3Xk0mJ1RZ6uYw8dTq2LbA,open,,,,2026-03-02 08:00:00,,JPY,700,0,0,0,0,,0,,,,
 `,
 		"show -3Xk0mJ1RZ6uYw8dTq2LbA": `
 checkout   -3Xk0mJ1RZ6uYw8dTq2LbA
@@ -82,6 +84,21 @@ reference  pi_1
 	} {
 		if got, _ := checkouts(t, 0, args); "\n"+got != want {
 			t.Errorf("%s printed\n%s\nwant%s", args, got, want)
+		}
+	}
+}
+
+func TestCSVCountry(t *testing.T) {
+	billing := &api.Address{Country: "AT"}
+	for want, checkout := range map[string]*api.Checkout{
+		",DE\n": {BillingAddress: billing, ShippingAddress: &api.Address{Country: "DE"}},
+		",AT\n": {BillingAddress: billing},
+	} {
+		var out strings.Builder
+		const withHeader = false
+		err := printCheckoutRecord(&out, checkout, withHeader)
+		if err != nil || !strings.HasSuffix(out.String(), want) {
+			t.Errorf("got %q and error %v, want the suffix %q", &out, err, want)
 		}
 	}
 }
