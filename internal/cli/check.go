@@ -40,8 +40,8 @@ func checkCommand(environ []string) *cobra.Command {
 			"results. Exit with 1 if a response is missing or invalid, or if the payment endpoint accepts a wrong signature.\n" +
 			"Before starting a node, use --offline: a node runs well without the shop.\n" +
 			"A sample with a sales limit is also looked up in another case, which the endpoint must not list.\n\n" +
-			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It does\n" +
-			"not check that ports are free, that the store is writable or that other nodes respond.",
+			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It\n" +
+			"creates no payment and sends no webhook. Standard error lists the parts that were not tested.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.load(cmd, environ); err != nil {
@@ -57,6 +57,7 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := shop.run(cmd.Context(), cmd.OutOrStdout(), c.node()); err != nil {
 				return err
 			}
+			shop.printUntested(cmd.ErrOrStderr(), c.node())
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "ok")
 			return err
 		},
@@ -114,10 +115,13 @@ func (s *shopCheck) loadProducts(cmd *cobra.Command, source reload.CatalogSource
 	return nil
 }
 
+func hasEndpoint(c node.Config) bool {
+	return c.Shop.CatalogURL != "" || c.Shop.QuoteURL != "" || c.Shop.PaymentURL != ""
+}
+
 // run prints one result for each configured endpoint, and returns an error if any of them failed.
 func (s *shopCheck) run(ctx context.Context, out io.Writer, c node.Config) error {
-	hasEndpoint := c.Shop.CatalogURL != "" || c.Shop.QuoteURL != "" || c.Shop.PaymentURL != ""
-	if s.offline || !hasEndpoint {
+	if s.offline || !hasEndpoint(c) {
 		return nil
 	}
 	s.sku, s.currency = rules.CanonicalSKU(s.sku), strings.ToUpper(s.currency)
