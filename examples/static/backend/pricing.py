@@ -7,12 +7,18 @@ STANDARD_SHIPPING = {"DE": 490, "AT": 890, "FR": 890, "NL": 890}
 EXPRESS_SHIPPING = 1500
 FREE_SHIPPING_FROM = 6000
 DISCOUNT_CODE = "WELCOME10"
+SIZES = ("Small", "Large")
 
 
 def quote(cart: Json) -> Json:
     # Shoppers choose their cart's currency, and the products file may have prices in several.
     if cart["currency"] != CURRENCY:
         return {"messages": [error("currency_unsupported", "We sell only in euros.")]}
+
+    # A products file accepts any options. Sizes with their own price or stock need a SKU each instead.
+    sizes = [line.get("options", {}).get("size") for line in cart["line_items"]]
+    if any(size and size not in SIZES for size in sizes):
+        return {"messages": [error("size_unknown", "We do not have that size.")]}
 
     prices = []
     subtotal = 0

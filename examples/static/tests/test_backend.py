@@ -121,3 +121,9 @@ class Pricing(unittest.TestCase):
     def test_other_currency_is_refused(self) -> None:
         [message] = self.quote("SEK", 16000)["messages"]
         self.assertEqual((message["code"], message["severity"]), ("currency_unsupported", "error"))
+
+    def test_unknown_size_is_refused(self) -> None:
+        for size, code in {"Large": "address_missing", "XXXL": "size_unknown"}.items():
+            line = {"id": "1", "sku": "MUG", "quantity": 1, "unit_price": {"amount": 1400}, "options": {"size": size}}
+            response = pricing.quote({"currency": "EUR", "line_items": [line], "discount_codes": [], "email": None})
+            self.assertEqual([message["code"] for message in response["messages"]], [code])
