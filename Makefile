@@ -273,7 +273,7 @@ peers-check: ## test the benchmarks' baseline services, and count the calls to t
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/example -v -example.only '$(ONLY)'
 
-guide-check: ## build the Django shop of docs/first-shop.md and docs/stripe.md, and buy with its test bank and a fake of Stripe (Django, Stripe's library)
+guide-check: ## build the shops of docs/first-shop.md, docs/stripe.md and examples/rails, and buy with a test bank and a fake of Stripe (Django, Rails, Stripe's library)
 	@$(RELEASE) ./test/guide
 
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)

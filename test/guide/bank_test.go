@@ -22,7 +22,14 @@ func TestFirstShop(t *testing.T) {
 	if err := exec.Command(debianPython, "-c", "import django, jwt").Run(); err != nil {
 		testutil.Missing(t, "python3-django and python3-jwt are not installed")
 	}
-	p := newProject(t, debianPython, firstShopGuide)
+	testFirstShop(t, newDjangoProject(t, debianPython, firstShopGuide))
+}
+
+func TestRails(t *testing.T) {
+	testFirstShop(t, newRailsProject(t))
+}
+
+func testFirstShop(t *testing.T, p *project) {
 	p.start()
 	_, page := submit(t, http.DefaultClient, p.url, nil)
 	for _, want := range []string{`src="` + p.node.API + `/cartd.js"`, `name="cartd-jwt" content=""`, "<cartd-cart pay "} {
@@ -40,7 +47,7 @@ func TestFirstShop(t *testing.T) {
 		t.Errorf("the guest's order is %+v", order)
 	}
 
-	ada := p.customer("ada", "trial")
+	ada := p.customer()
 	ada.pressAtBank(ada.pay(), "pay")
 	ada.expect("completed", "settle", "")
 	if order := p.awaitOrder(ada.checkout); order.CustomerID == nil || *order.CustomerID != "1" {
@@ -49,9 +56,16 @@ func TestFirstShop(t *testing.T) {
 
 	wantLatePaymentRefunded(p)
 	wantSignaturesChecked(p)
-	if orders := p.orders(); len(orders) != 2 {
+	wantQuotes(p)
+	orders := p.orders()
+	if len(orders) != 2 {
 		t.Errorf("got the orders %+v, want those of the guest and the customer", orders)
 	}
+	for number := range orders {
+		p.wantEmails(1, "Subject: Order "+number)
+	}
+	p.wantEmails(2, "To: ada@shop.example")
+	wantConfirmedOnce(p)
 	p.followThrough("cartd check")
 	p.wantAllFollowed()
 }
@@ -74,6 +88,35 @@ func wantLatePaymentRefunded(p *project) {
 	// Only a refund turns a payment of the test bank from paid to failed.
 	if got := p.ask(status); got.State != "failed" {
 		p.t.Errorf("the late payment is %s, want it refunded", got.State)
+	}
+}
+
+// wantQuotes changes one detail of a complete cart at a time, as a caller of the API can.
+func wantQuotes(p *project) {
+	for change, want := range map[string]struct {
+		total   int64
+		refusal string // the code of the quote's error
+	}{
+		`{"shipping_option":"express"}`:                         {1400 + 1200, ""},
+		`{"shipping_option":null}`:                              {1400, "shipping_missing"},
+		`{"shipping_option":"free"}`:                            {1400, "shipping_missing"},
+		`{"email":null}`:                                        {1400, "address_missing"},
+		`{"shipping_address":{"line1":"Rue 1","country":"FR"}}`: {1400, "address_missing"},
+	} {
+		created := harness.Expect(p.t, http.StatusCreated, p.node, "POST", "/v1/carts", `{"currency":"EUR"}`)
+		cart, as := "/v1/carts/"+created.Cart.ID, []string{"Cart-Token", created.Cart.Token}
+		harness.Expect(p.t, http.StatusOK, p.node, "POST", cart+"/line-items", `{"sku":"MUG"}`, as...)
+		harness.Expect(p.t, http.StatusOK, p.node, "PATCH", cart, delivery, as...)
+		seen := harness.Expect(p.t, http.StatusOK, p.node, "PATCH", cart, change, as...)
+		as = append(as, "Cart-Context", seen.Header.Get("Cart-Context"))
+		opened := p.node.Must("POST", cart+"/checkout", harness.ExpectedTotal(want.total), as...)
+		wantStatus := http.StatusCreated
+		if want.refusal != "" {
+			wantStatus = http.StatusConflict
+		}
+		if opened.Status != wantStatus || !strings.Contains(string(opened.Body), want.refusal) {
+			p.t.Errorf("%s: got %d %s, want %d %s", change, opened.Status, opened.Body, wantStatus, want.refusal)
+		}
 	}
 }
 

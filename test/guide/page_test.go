@@ -1,5 +1,5 @@
-// Package guide tests docs/first-shop.md, docs/stripe.md and examples/stripe. The release tier builds the pages' Django
-// project from their code blocks, and buys from it.
+// Package guide tests docs/first-shop.md, docs/stripe.md, examples/stripe and examples/rails. The release tier builds the
+// pages' shops from their code blocks, and buys from them.
 package guide
 
 import (

@@ -25,34 +25,39 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 // A project is the folder and the shell of a reader who follows the pages.
 type project struct {
-	t      *testing.T
-	dir    string
-	url    string // of Django
-	node   *harness.Process
-	blocks []block // those that have not been followed yet, with this project's addresses and secrets
+	t         *testing.T
+	dir       string
+	bin       string // comes first on the PATH
+	url       string // of the shop
+	framework framework
+	node      *harness.Process
+	blocks    []block // those that have not been followed yet, with this project's addresses and secrets
 
 	commands io.Writer
 	results  *os.File // the shell writes a line for each block: "ok", or the command that failed
 }
 
-// newProject starts a shell in an empty folder, to follow pages in order. python has Django and the other libraries.
-func newProject(t *testing.T, python string, pages ...string) *project {
+// newProject starts a shell in an empty folder, to follow blocks in order.
+func newProject(t *testing.T, f framework, blocks []block) *project {
 	t.Helper()
 	shop, node := harness.FreeAddress(t), harness.FreeAddress(t)
-	p := &project{t: t, dir: t.TempDir(), url: "http://" + shop, node: &harness.Process{T: t, API: "http://" + node}}
-	values := strings.NewReplacer("127.0.0.1:8000", shop, "127.0.0.1:8080", node, "sk_test_…", stripeKey, "whsec_…", stripeWebhookSecret)
-	for _, page := range pages {
-		for _, b := range readBlocks(t, page) {
-			p.blocks = append(p.blocks, block{b.file, values.Replace(b.text)})
-		}
+	p := &project{
+		t: t, dir: filepath.Join(t.TempDir(), "shop"), bin: t.TempDir(), url: "http://" + shop, framework: f,
+		node: &harness.Process{T: t, API: "http://" + node},
+	}
+	harness.NoError(t, os.Mkdir(p.dir, 0o700))
+	values := strings.NewReplacer(
+		"127.0.0.1:8000", shop, "127.0.0.1 -p 8000", strings.Replace(shop, ":", " -p ", 1), "127.0.0.1:8080", node,
+		"sk_test_…", stripeKey, "whsec_…", stripeWebhookSecret,
+	)
+	for _, b := range blocks {
+		p.blocks = append(p.blocks, block{b.file, values.Replace(b.text)})
 	}
 
 	cartd, _ := harness.Build(t)
-	bin := t.TempDir()
-	harness.NoError(t, os.Symlink(cartd, filepath.Join(bin, "cartd")))
-	harness.NoError(t, os.Symlink(python, filepath.Join(bin, "python3")))
+	harness.NoError(t, os.Symlink(cartd, filepath.Join(p.bin, "cartd")))
 	// The longer timeouts are for a machine that other tests are loading.
-	p.startShell("PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "CARTD_ADMIN_LISTEN=127.0.0.1:0",
+	p.startShell("PATH="+p.bin+string(os.PathListSeparator)+os.Getenv("PATH"), "CARTD_ADMIN_LISTEN=127.0.0.1:0",
 		"CARTD_QUOTE_TIMEOUT=10s", "CARTD_LEDGER_TIMEOUT=10s", "CARTD_RATE_LIMIT=0")
 	return p
 }
@@ -88,7 +93,7 @@ func (p *project) startShell(env ...string) {
 }
 
 func (p *project) printLogs() {
-	for _, name := range []string{"shell.log", "django.log", "cartd.log"} {
+	for _, name := range []string{"shell.log", "django.log", "rails.log", "cartd.log"} {
 		text, _ := os.ReadFile(filepath.Join(p.dir, name)) // it may not have been written yet
 		p.t.Logf("%s:\n%s", name, text)
 	}
@@ -104,6 +109,13 @@ func (p *project) run(commands string) {
 	if result != "ok\n" {
 		p.t.Fatalf("got %q and error %v from:\n%s", result, err, commands)
 	}
+}
+
+// decodeOutput runs a command that prints JSON.
+func (p *project) decodeOutput(command string, v any) {
+	p.t.Helper()
+	p.run(command + " > output.json")
+	harness.NoError(p.t, json.Unmarshal([]byte(p.read("output.json")), v))
 }
 
 func (p *project) write(name, text string) {
@@ -153,7 +165,7 @@ func (p *project) stop() {
 // start follows the next blocks until both servers run.
 func (p *project) start() {
 	p.t.Helper()
-	p.followThrough("runserver")
+	p.followThrough(p.framework.serverCommand())
 	for _, url := range []string{p.url, p.node.API + "/readyz"} {
 		harness.Await(p.t, url+" responds", func() bool { return responds(url) })
 	}
@@ -176,22 +188,16 @@ func (p *project) secret(name string) string {
 // orders returns the details of the orders that the webhook has delivered, by their number.
 func (p *project) orders() map[string]api.Checkout {
 	p.t.Helper()
-	p.run("bash manage.sh dumpdata shop > orders.out")
-	var rows []struct {
-		PK     json.Number
-		Fields struct{ Details *api.Checkout }
-	}
-	harness.NoError(p.t, json.Unmarshal([]byte(p.read("orders.out")), &rows))
 	orders := make(map[string]api.Checkout)
-	for _, row := range rows {
-		if row.Fields.Details != nil {
-			orders[row.PK.String()] = *row.Fields.Details
+	for _, row := range p.framework.orderRows(p) {
+		if row.Details != nil {
+			orders[row.ID.String()] = *row.Details
 		}
 	}
 	return orders
 }
 
-// awaitOrder waits until Django has the order of a checkout, under the number that the checkout was completed with.
+// awaitOrder waits until the shop has the order of a checkout, under the number that the checkout was completed with.
 func (p *project) awaitOrder(id string) (order api.Checkout) {
 	p.t.Helper()
 	harness.Eventually(p.t, func() error {

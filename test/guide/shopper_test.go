@@ -23,6 +23,10 @@ import (
 // mugTotal is the price of a mug and its shipping on the page.
 const mugTotal = 1400 + 490
 
+// delivery has all that the shop needs to know. Its street makes the shop verify signatures of text beyond ASCII.
+const delivery = `{"email":"ada@shop.example","shipping_option":"standard",
+	"shipping_address":{"name":"Ada","line1":"Kärntner Ring 1","postal_code":"1010","city":"Wien","country":"AT"}}`
+
 // A shopper sends the requests that <cartd-cart pay> would, for one checkout.
 type shopper struct {
 	*project
@@ -35,16 +39,12 @@ func (p *project) guest() shopper {
 	return p.checkOut(created.Cart.ID, "Cart-Token", created.Cart.Token)
 }
 
-// customer logs in to Django, and uses the token on the shop's page.
-func (p *project) customer(name, password string) shopper {
+// customer logs in to the shop, and uses the token on the shop's page.
+func (p *project) customer() shopper {
 	p.t.Helper()
 	cookies, err := cookiejar.New(nil)
 	harness.NoError(p.t, err)
-	browser := &http.Client{Jar: cookies}
-	login := p.url + "/admin/login/?next=/"
-	_, page := submit(p.t, browser, login, nil)
-	csrf := regexp.MustCompile(`name="csrfmiddlewaretoken" value="(\w+)"`).FindStringSubmatch(page)[1]
-	_, page = submit(p.t, browser, login, url.Values{"username": {name}, "password": {password}, "csrfmiddlewaretoken": {csrf}})
+	page := p.framework.logIn(p, &http.Client{Jar: cookies})
 	token := regexp.MustCompile(`<meta name="cartd-jwt" content="([^"]+)"`).FindStringSubmatch(page)
 	if token == nil {
 		p.t.Fatalf("the page has no token after the login:\n%s", page)
@@ -58,8 +58,7 @@ func (p *project) checkOut(cartID string, as ...string) shopper {
 	p.t.Helper()
 	cart := "/v1/carts/" + cartID
 	harness.Expect(p.t, http.StatusOK, p.node, "POST", cart+"/line-items", `{"sku":"MUG"}`, as...)
-	seen := harness.Expect(p.t, http.StatusOK, p.node, "PATCH", cart,
-		`{"email":"ada@shop.example","shipping_address":{"name":"Ada","line1":"Ring 1","postal_code":"1010","city":"Wien","country":"AT"}}`, as...)
+	seen := harness.Expect(p.t, http.StatusOK, p.node, "PATCH", cart, delivery, as...)
 	headers := append([]string{"Cart-Context", seen.Header.Get("Cart-Context")}, as...)
 	opened := harness.Expect(p.t, http.StatusCreated, p.node, "POST", cart+"/checkout", harness.ExpectedTotal(mugTotal), headers...)
 	return shopper{p, as, harness.Decode[api.Checkout](p.t, opened).ID}
@@ -120,12 +119,13 @@ func submit(t *testing.T, browser *http.Client, target string, form url.Values) 
 	return response.Request.URL.String(), string(text)
 }
 
-// send posts a body to Django.
+// send posts a body to the shop.
 func (p *project) send(path, body string, header http.Header) (status int, text string) {
 	p.t.Helper()
 	request, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, p.url+path, strings.NewReader(body))
 	harness.NoError(p.t, err)
 	request.Header = header
+	request.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(request)
 	harness.NoError(p.t, err)
 	defer response.Body.Close()
@@ -144,7 +144,7 @@ func signature(t *testing.T, secret string, at time.Time, body string) http.Head
 	return http.Header{"Webhook-Id": {"msg_1"}, "Webhook-Timestamp": {strconv.FormatInt(at.Unix(), 10)}, "Webhook-Signature": {signed}}
 }
 
-// sendSigned posts a body to Django as cartd would.
+// sendSigned posts a body to the shop as cartd would.
 func (p *project) sendSigned(path, body string) (status int, text string) {
 	p.t.Helper()
 	return p.send(path, body, signature(p.t, p.secret("CARTD_WEBHOOK_SECRET"), time.Now(), body))
