@@ -42,6 +42,7 @@ func TestAgentQuantitiesCountItems(t *testing.T) {
 	mugsIn := func(unit string) string { return `{"item":{"id":"mug","quantity_unit":` + unit + `},"quantity":2}` }
 	for _, line := range []string{
 		mugsIn(`{"unit":"GRM","display_text":"g"}`), mugsIn(`{"display_text":"g"}`), mugsIn(`{"code":"GRM"}`), mugsIn(`"kg"`),
+		mugsIn(`"Gramm"`), mugsIn(`{"unit":"grams"}`), mugsIn(`"fl. oz"`),
 		mugsIn(`{"unit":"C62","scale":1}`), `{"item":{"id":"mug"},"quantity":2,"quantity_unit":{"unit":"GRM"}}`,
 	} {
 		m.tool("create_cart", `"cart":{"line_items":[`+line+`]}`, "").wantContains("whole items").wantOmits("continue_url")
@@ -49,7 +50,10 @@ func TestAgentQuantitiesCountItems(t *testing.T) {
 		m.raw("PUT", a.path(), `{"line_items":[`+line+`,{"item":{"id":"tea"},"quantity":3}]}`).
 			wantContains("whole items", `"quantity":1`, `"quantity":3`).wantOmits(`"quantity":2`)
 	}
-	for _, unit := range []string{`{"unit":"C62","display_text":"Stück","scale":0}`, `{"unit":"EA"}`, `"pieces"`, `{}`, `null`} {
+	for _, unit := range []string{
+		`{"unit":"C62","display_text":"Stück","scale":0}`, `{"unit":"EA"}`, `"pieces"`,
+		`{"unit":"PR"}`, `"bottle"`, `{"display_text":"Stück"}`, `{"name":"each","value":1}`, `{}`, `null`,
+	} {
 		a := m.agent().create("mug=1")
 		m.raw("PUT", a.path(), `{"line_items":[`+mugsIn(unit)+`]}`, "Idempotency-Key", "k").wantContains(`"quantity":2`)
 		a.update("mug=2", "Idempotency-Key", "k").want(http.StatusOK) // older nodes leave the unit out of the request's digest

@@ -43,6 +43,20 @@ func TestRestoreMovesNoCartToAnUnusedKey(t *testing.T) {
 	}
 }
 
+func TestRestoreWritesNoUnusedKeyToAMissingFile(t *testing.T) {
+	from := storeWithoutItsKey(t)
+	if err := keyfile.WriteCustomerKey(keyfile.OwnCustomerKey(from), &rules.CustomerKey{2}); err != nil {
+		t.Fatal(err)
+	}
+	missing := filepath.Join(t.TempDir(), "mistyped.key")
+	if output := mustRestore(t, t.TempDir(), mustBackUp(t, from), "--customer-key-file", missing); strings.Contains(output, "were moved") {
+		t.Errorf("got %s", output)
+	}
+	if _, err := os.Stat(missing); err == nil {
+		t.Error("the unused key was written")
+	}
+}
+
 func TestRestoreNamesPaymentsAndLimits(t *testing.T) {
 	output := mustRestore(t, t.TempDir(), emptyBackup(t))
 	if !strings.Contains(output, "payments") || !strings.Contains(output, "sales limits") {

@@ -85,8 +85,8 @@ func sameKey(a, b *rules.CustomerKey) bool { return a != nil && b != nil && *a =
 func (r *restoration) chooseKey(ctx context.Context) (key *rules.CustomerKey, inUse bool, err error) {
 	k := r.keys
 	switch {
-	case k.given:
-		return cmp.Or(k.store, k.backup), true, nil
+	case k.given && k.store != nil:
+		return k.store, true, nil
 	case k.backupUsed:
 		return k.backup, true, nil
 	case k.backup == nil && k.store == nil:
@@ -107,7 +107,9 @@ func (r *restoration) chooseKey(ctx context.Context) (key *rules.CustomerKey, in
 // settleKey chooses one customer key, and moves all customer carts to the ids that it derives. It writes the key file
 // last, because repeating an interrupted restore needs the old key.
 func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
-	if r.keys.unknownUsed && !r.keys.given {
+	fileIsMissing := r.keys.given && r.keys.store == nil
+	lacksKey := r.keys.unknownUsed && (!r.keys.given || fileIsMissing)
+	if lacksKey {
 		r.log.Warn("the backup contains customer carts but not their key; pass the original --customer-key-file to both restore and the nodes")
 	}
 	if r.keys.file == "" && !r.keys.given {
@@ -124,6 +126,9 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 	key, inUse, err := r.chooseKey(ctx)
 	if key == nil || err != nil {
 		return err
+	}
+	if lacksKey && fileIsMissing && !inUse {
+		return nil // the nodes, or a repeated restore, would take the new file for the original
 	}
 	moved := 0
 	if inUse {

@@ -390,6 +390,8 @@ func (all *findings) upgrade(doc *Document) {
 func (all *findings) files(doc *Document) {
 	for _, flag := range slices.Sorted(maps.Keys(doc.Files)) {
 		switch f := doc.Files[flag]; {
+		case f.GoodAtStart && f.Fallback != nil: // the file may be truncated, and a restart would replace the saved copy with it
+			all.add(AtRisk, "file", "--%s: %s; keeping the previous contents until a restart", flag, f.Summary())
 		case f.GoodAtStart: // OK, because applying the file may need a rolling restart
 			all.add(OK, "file", "--%s: %s; keeping the previous contents", flag, f.Summary())
 		case f.PartlyTaken:
