@@ -1,6 +1,7 @@
 // The state that all elements of a page share.
 import { notAsShown, sameCodeAmounts } from '../checkout.js';
 import { peek } from '../identity.js';
+import { watchStalls } from '../indexed-db.js';
 import { findLine, notSavedForLater, savedForLater, type LineFilter } from '../lines.js';
 import { lineKey, overlay } from '../overlay.js';
 import { contentsOf } from '../quote.js';
@@ -13,6 +14,7 @@ import type { Texts } from '../texts.js';
 import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage } from '../types.js';
 import { Availability } from './availability.js';
 import { BrowserLogin, loginChanged, type BrowserLoginOptions } from './browser-login.js';
+import { Choices } from './choices.js';
 import { post, type Entry } from './controls.js';
 import { despiteOverload } from './busy.js';
 import { loadData } from './data.js';
@@ -23,6 +25,9 @@ import { Language, type LanguageOptions } from './language.js';
 import { MissingTotal } from './missing-total.js';
 import { Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
+import { chargesShipping, skipsShipping } from './shipping-options.js';
+import { StartedPayment } from './started-payment.js';
+import { Typing } from './typing.js';
 import type { PostalPatterns } from './validation.js';
 
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
@@ -46,8 +51,9 @@ export class Model extends EventTarget {
   readonly options: ElementOptions;
   readonly language: Language;
   readonly availability: Availability;
-  readonly payment = new Payment(this);
+  readonly payment: Payment = new Payment(this);
   readonly missingTotal = new MissingTotal();
+  readonly typing = new Typing(() => this.quoting?.resume?.());
   readonly opened: Promise<ShopClient>;
   /** The cart elements that are in the page. */
   readonly views = new Set<Element & { inline: boolean; show(): void }>();
@@ -59,6 +65,8 @@ export class Model extends EventTarget {
   readonly refusals = new Map<string, { name: string; problem: Problem }>();
   login?: BrowserLogin;
   client?: ShopClient;
+  startedPayment?: StartedPayment;
+  choices?: Choices;
   quoting?: Quoting & Partial<PacedQuoting>;
   /** The quote to show. The previous one stays while the next one loads, so that controls keep their place and focus. */
   quote?: Quote;
@@ -87,11 +95,15 @@ export class Model extends EventTarget {
   #logIn!: ShopClient['logIn'];
   /** The titles from the previews of adds, by line key. */
   readonly #titles = new Map<string, Preview['title']>();
+  #onResponse!: (ok: boolean) => void;
+  /** Whether the client's first response was a success. */
+  readonly #firstResponseOK = new Promise<boolean>((resolve) => (this.#onResponse = resolve));
   #following = false;
   #unreachable = false;
   #cartId?: string;
   /** The last `selection` that the client was given. */
   #selected?: LineFilter;
+  #wasEmpty = false;
   #loadsFormats = false;
   #leaving?: ReturnType<typeof setTimeout>;
 
@@ -102,8 +114,9 @@ export class Model extends EventTarget {
     this.language = new Language(options);
     if (this.language.code) void this.#translate(this.language.code);
     this.availability = new Availability(options, this.notify);
+    watchStalls(this.notify);
     this.opened = this.#open();
-    void this.run(async () => (await this.login!.jwt()) && this.#logIn());
+    void this.run((client) => this.#logInAtLoad(client));
   }
 
   get cart(): CurrentCart {
@@ -146,6 +159,7 @@ export class Model extends EventTarget {
     const { cart, problem } = this;
     const keepsQuote = this.quoting?.status === 'loading' && cart.id === this.#cartId;
     this.#cartId = cart.id;
+    this.#noteDeferredTotal();
     if (!keepsQuote) this.quote = cart.id ? this.client?.currentQuote : undefined;
     if (this.quote) this.quantityRules = this.quote.quantity_rules;
     const waitBegan = this.missingTotal.update(this.quote, { ordering: this.orderingViews.size > 0, cartChanged: keepsQuote });
@@ -207,7 +221,9 @@ export class Model extends EventTarget {
    * up the message that a price has changed.
    */
   startQuoting(): void {
-    if (this.client) this.quoting ??= keepQuotedAtPace(this.client, this.notify, this.missingTotal.retryDelay);
+    const { client, missingTotal, typing } = this;
+    if (!client) return;
+    this.quoting ??= keepQuotedAtPace(client, this.notify, { pricingDelay: missingTotal.retryDelay, defers: () => typing.defers(client) });
   }
 
   /** Records whether the shopper is in the form of `view`, and so needs the total soon. */
@@ -229,10 +245,9 @@ export class Model extends EventTarget {
    * Opens a checkout at the total that the shopper saw, and posts it to `url` with the shop's `fields`. Without `url`, it
    * pays through the node.
    */
-  async pay(url: string | null, total?: Money | null, fields: Entry[] = [], target: string | null = null): Promise<void> {
+  async pay(url: string | null, total?: Money | null, fields: Entry[] = [], target: string | null = null, shown = this.quote): Promise<void> {
     if (this.paying) return;
     this.paying = true;
-    const shown = this.quote;
     const { unseen } = this.missingTotal;
     this.missingTotal.pressedEarly = false;
     let leaves = true;
@@ -241,11 +256,16 @@ export class Model extends EventTarget {
       if (!client.currentQuote?.total) await client.quote();
       if (this.problem) throw errorOf(this.problem);
       const quote = client.currentQuote;
+      const { shipping_address, shipping_option } = client.current;
       const asShown = total && sameCodeAmounts(shown, quote);
-      // A total that the shopper has seen needs no display quote, because the checkout takes its own.
-      const mustWait = unseen || (!asShown && lacksPricing(quote));
-      if (mustWait) {
-        this.missingTotal.pressedEarly = true;
+      // A total that the shopper has seen needs no display quote, because the checkout takes its own. But only a display
+      // quote lists the shipping options for a new address.
+      const mayLackShipping = shipping_address && !shipping_option && !chargesShipping(shown);
+      const needsPricing = !asShown || mayLackShipping;
+      const lacksQuote = quote ? needsPricing && lacksPricing(quote) : mayLackShipping;
+      const mustChoose = quote && skipsShipping(quote, shipping_option ?? '');
+      if (unseen || lacksQuote || mustChoose) {
+        this.missingTotal.pressedEarly = !mustChoose;
         leaves = false;
         return;
       }
@@ -263,6 +283,15 @@ export class Model extends EventTarget {
     this.#rejection = problem;
     if (problem || !leaves) this.#stopPaying();
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
+  }
+
+  /** A deferred quote arrives just as a shopper who has finished typing presses the order button. */
+  #noteDeferredTotal(): void {
+    const next = this.client?.currentQuote;
+    if (!next) return;
+    const deferred = this.typing.recordQuote(this.client!);
+    const unchanged = next.total?.amount === this.quote?.total?.amount && sameCodeAmounts(this.quote, next);
+    if (deferred && !unchanged) this.missingTotal.arrivedLate();
   }
 
   /** Shows the commands so far. They change the cart before the client stores them and dispatches `change`. */
@@ -328,6 +357,7 @@ export class Model extends EventTarget {
       this.overloaded = false;
       throw error;
     });
+    this.#onResponse(response.ok);
     if (!response.ok) this.overloaded = isOverload(await peek(response));
     const recovered = this.#unreachable && response.ok;
     if (recovered && !this.problem?.type && !this.problem?.label) this.problem = undefined;
@@ -339,6 +369,13 @@ export class Model extends EventTarget {
     if (changed) this.notify();
     return response;
   };
+
+  /** Logs the page's customer in. That would read the cart again, so it is skipped if a node has accepted the customer already. */
+  async #logInAtLoad(client: ShopClient): Promise<void> {
+    const accepted = client.current.customer_id && (await this.#firstResponseOK);
+    if (accepted) return;
+    if (await this.login!.jwt()) await this.#logIn();
+  }
 
   #loginChanged = (): void => {
     this.clearNotices();
@@ -352,7 +389,8 @@ export class Model extends EventTarget {
   async #open(): Promise<ShopClient> {
     const { url, currency, reminder } = this.options;
     const store = await defaultStore();
-    const login = new BrowserLogin(this.options, store, this.#loginChanged);
+    this.startedPayment = new StartedPayment(store, url, currency);
+    const login = new BrowserLogin(this.options, store, this.#loginChanged, this.startedPayment.forget);
     this.login = login;
     login.check();
     const [, id, token] = reminder?.match(/^([\w-]+)\.([\w-]+)$/) ?? [];
@@ -361,6 +399,7 @@ export class Model extends EventTarget {
     const linked = handoff?.adopt || (token ? { key: { id, token }, name } : {});
     const client = await openCart({ url, currency, store, credentials: login.credentials, fetch: this.#fetch, lazy: true, ...linked });
     this.client = client;
+    this.choices = new Choices(client, name);
     // After a logout in another tab, only this call distinguishes the same customer's login from a renewed token.
     this.#logIn = client.logIn;
     client.logIn = () => login.announce().then(this.#logIn);
@@ -394,6 +433,14 @@ export class Model extends EventTarget {
       this.#following = true;
       client.follow();
     }
+    this.choices!.checkCart();
+    // A payment in an app or in another browser may have emptied the cart.
+    const empty = !this.lines.length;
+    if (empty && !this.#wasEmpty && !this.payment.step) {
+      void this.payment.check();
+      void this.choices!.checkOrder();
+    }
+    this.#wasEmpty = empty;
     this.notify();
   }
 }
