@@ -112,7 +112,7 @@ func followGuide(m *machine) {
 	m.follow("install.md", "Under systemd", "systemctl")
 	m.run("sudo systemctl stop cartd; sudo journalctl --unit cartd", "lowered the default of --memory to fit the machine")
 	m.openShop()
-	m.follow("one-server.md", "Connect your back end", "cartd check")
+	m.follow("one-server.md", "Connect your back end", "cartd check", "cartd check", "cartd check --quote-timeout 10s")
 	order := m.buy()
 	m.addMug("1400")
 	m.follow("one-server.md", "Back up", "systemctl")

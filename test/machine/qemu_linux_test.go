@@ -54,7 +54,7 @@ func (m *machine) boot() {
 	off := make(chan struct{})
 	m.cutPower, m.off, m.ssh = cutPower, off, nil
 	qemu := exec.CommandContext(power, testutil.Tool(m.t, "qemu-system-x86_64"),
-		"-accel", "tcg", "-icount", "shift=1", // the guest's clock follows its work, so a busy host causes no timeouts
+		"-accel", "tcg", "-icount", "shift=1", // a working guest's clock counts instructions, however busy the host is
 		"-m", m.ram, "-nodefaults", "-no-reboot", "-display", "none", "-serial", "file:"+console,
 		"-kernel", m.debian+"/boot/vmlinuz", "-append", kernelOptions,
 		"-drive", "id=disk,if=none,format=raw,cache=unsafe,file="+m.disk, "-device", "nvme,drive=disk,serial=1",
