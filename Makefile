@@ -19,7 +19,7 @@ GO      := go
 LINTER  := $(CURDIR)/bin/golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
-GENERATED_PAGES := docs/configuration.md docs/reference/cartload.md
+GENERATED_PAGES := docs/configuration.md
 
 # .ci/deps installs pinned tools here. Root's tests run PostgreSQL as another user, who cannot read root's home directory.
 TOOLS   ?= $(if $(filter 0,$(shell id -u)),/var/cache,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/cartd-tools

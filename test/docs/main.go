@@ -1,5 +1,5 @@
-// Command docs writes the command references in docs/configuration.md and docs/reference/cartload.md, from the help of
-// cartd and cartload. Its tests check the links of all pages.
+// Command docs writes the command reference in docs/configuration.md, from cartd's help.
+// Its tests check the links of all pages.
 package main
 
 //go:generate go run .
@@ -19,7 +19,6 @@ import (
 const (
 	repository    = "../../"
 	configuration = "docs/configuration.md"
-	cartloadPage  = "docs/reference/cartload.md"
 
 	serveBegin  = "<!-- This section is written by `make generate`. To change it, edit the flags' help or their groups. -->\n"
 	serveEnd    = "<!-- End of the generated section. -->\n"
@@ -38,19 +37,11 @@ func generate(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cartd: %w", err)
 	}
-	cartload, err := outline(ctx, "cartload")
-	if err != nil {
-		return fmt.Errorf("cartload: %w", err)
-	}
 	serve, err := serveReference(cartd, cli.ServeFlagGroups())
 	if err != nil {
 		return err
 	}
-	err = rewrite(configuration, func(page string) (string, error) { return fill(page, serve, reference(cartd)) })
-	if err != nil {
-		return err
-	}
-	return rewrite(cartloadPage, func(page string) (string, error) { return fillRest(page, reference(cartload)) })
+	return rewrite(configuration, func(page string) (string, error) { return fill(page, serve, reference(cartd)) })
 }
 
 // rewrite replaces the text of the named page with the result of edit.

@@ -47,7 +47,7 @@ func TestAnchorsAreNeeded(t *testing.T) {
 
 // TestOnlyHistoryNamesOlderReleases keeps the other pages about the current release.
 func TestOnlyHistoryNamesOlderReleases(t *testing.T) {
-	history := []string{"CHANGELOG.md", "docs/formats.md", "docs/upgrading.md"}
+	history := []string{"CHANGELOG.md", "docs/formats.md", "docs/upgrading.md", "docs/reference/older-releases.md"}
 	dottedNumber := regexp.MustCompile(`\d+(\.\d+)+`) // matches a whole IP address, and so no version within one
 	for _, page := range manualPages(t) {
 		if slices.Contains(history, page) {

@@ -8,7 +8,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// TestEvery503IsExplained requires a table row, and a section that links to the runbook, for each problem type with status 503.
+// TestEvery503IsExplained requires a table row that links to the runbook, for each problem type with status 503.
 func TestEvery503IsExplained(t *testing.T) {
 	const errorsPage = "docs/api-rules.md"
 	page := testutil.ReadFile(t, errorsPage)
@@ -19,13 +19,10 @@ func TestEvery503IsExplained(t *testing.T) {
 	}
 	for _, kind := range kinds {
 		name := kind[1]
-		if !strings.Contains(page, "\n| [`"+name+"`](#"+name+") |") {
-			t.Errorf("%s has no table row for %s", errorsPage, name)
-		}
-		_, rest, _ := strings.Cut(page, "\n### `"+name+"`\n")
-		section, _, _ := strings.Cut(rest, "\n#")
-		if !strings.Contains(section, "](operations.md#") {
-			t.Errorf("%s has no section for %s that links to the runbook", errorsPage, name)
+		_, rest, _ := strings.Cut(page, "\n| `"+name+"` |")
+		row, _, _ := strings.Cut(rest, "\n")
+		if !strings.Contains(row, "](operations.md#") {
+			t.Errorf("%s has no row for %s that links to the runbook", errorsPage, name)
 		}
 	}
 }

@@ -154,7 +154,7 @@ func figures(t *testing.T) []figure {
 // noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
 var noFigures = []string{
 	"PgBouncer waits 15 s", "clears after an hour", "an hour without another double sale", "plus 50 s", "wait 3 s", "wait 30 s",
-	"to another machine every day", "From a second server", "A ConfigMap holds at most 1 MiB", "among its logs every 25 days",
+	"to another machine every day", "From a second server", "A ConfigMap holds at most 1 MiB",
 	"Allows the node 2 minutes", "hangs for 30 s, is restarted after 5 s", // the systemd unit
 	"with defaults of 15 s, 15 s", "open connections last at most an hour", // pgx
 	"| 256 MiB | 51 MiB |", "| 512 MiB | 153 MiB |", "| 358 MiB |", "| 768 MiB |", // computed, as tested in internal/cli
@@ -177,7 +177,7 @@ func prose(t *testing.T) string {
 	for _, name := range []string{
 		"operations.md", "restart.md", "recovery.md", "backup.md", "observability.md", "reference/status.md", "reference/backups.md",
 		"deployment.md", "platforms.md", "cluster.md", "regions.md", "postgresql.md", "reference/deployment.md", "reference/database.md",
-		"proxies.md", "reference/network.md", "login.md", "reference/login.md", "upgrading.md",
+		"proxies.md", "reference/network.md", "login.md", "reference/login.md", "upgrading.md", "reference/older-releases.md",
 	} {
 		pages.WriteString(testutil.ReadFile(t, "docs", name))
 	}

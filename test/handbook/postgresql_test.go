@@ -25,7 +25,7 @@ func TestHandbookPostgreSQL(t *testing.T) {
 }
 
 func TestHandbookUpgrading(t *testing.T) {
-	followPage(t, readPage(t, "upgrading.md"),
+	followPage(t, readPage(t, "reference/older-releases.md"),
 		handbook.Scenario{Name: "open tables", Run: findOpenTables, Sections: []string{"Checking who can use the tables"}})
 }
 

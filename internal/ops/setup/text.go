@@ -39,7 +39,8 @@ func (p Plan) settings() string {
 	fmt.Fprintf(&b, `# Settings for cartd serve. Each flag has a variable: --max-lines is CARTD_MAX_LINES.
 # "cartd serve --help" lists them all. Restart the node after editing this file.
 
-# Prices. To ask the shop's back end instead, replace CARTD_PRODUCTS with CARTD_CATALOG_URL.
+# Prices. To ask the shop's back end instead, replace CARTD_PRODUCTS with CARTD_CATALOG_URL,
+# and remove CARTD_PRODUCTS_STOCK if it is set.
 CARTD_PRODUCTS=%s
 #CARTD_PRODUCTS_CURRENCY=EUR
 #CARTD_CATALOG_URL=https://shop.example/cartd/catalog
