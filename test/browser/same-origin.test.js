@@ -56,7 +56,7 @@ const ready = () => eventually(() => fetch(origin));
 async function reachesNode(line, headers = {}) {
   const [method, path] = line.split(' ');
   const id = randomUUID();
-  const [response] = await once(request(origin, { method, path: `/cartd${path}`, headers: { ...headers, probe: id } }).end(), 'response');
+  const [response] = await once(request(origin, { method, path: `/cart-api${path}`, headers: { ...headers, probe: id } }).end(), 'response');
   response.resume();
   return passed.some(({ headers }) => headers.probe === id);
 }
@@ -83,6 +83,14 @@ test('only the routes of the browser client reach the node', async () => {
   assert.ok(await reachesNode('GET /v1/carts/x', { 'Cart-Context': 'a'.repeat(24 << 10) }));
 });
 
+test("the shop's own endpoints still reach the shop", async () => {
+  await ready();
+  for (const name of ['webhook', 'quote', 'payment', 'catalog']) {
+    const response = await fetch(`${origin}/cartd/${name}`, { method: 'POST', body: '{}' });
+    assert.deepEqual([response.status, await response.text()], [200, '{}'], name);
+  }
+});
+
 // The guest's stream can be opening during the login.
 inBrowser('a guest logs in and buys, without preflights or cookies', { ...desktop, expected: /\b410\b.*\/events/ }, async (page) => {
   await ready();
@@ -94,7 +102,7 @@ inBrowser('a guest logs in and buys, without preflights or cookies', { ...deskto
       <cartd-cart inline pay saved-for-later fields="email"><input slot="fields" type="hidden" name="page" value="${origin}/"></cartd-cart>`);
     return page.goto(origin);
   };
-  const inClient = async (action) => (await page.evaluateHandle(async () => (await import('/cartd/cartd.js')).cart)).evaluate(action);
+  const inClient = async (action) => (await page.evaluateHandle(async () => (await import('/cart-api/cartd.js')).cart)).evaluate(action);
   await page.context().addCookies([{ name: 'session', value: 'secret', url: origin }]);
   await visit('');
   await button(page, 'Add to cart').click();
