@@ -2,24 +2,9 @@
 import assert from 'node:assert/strict';
 import { checkAccessibility, inBrowser } from './harness.js';
 import { expectText } from './shop.js';
-import { button, desktop, expectInView, expectTotal, field, fillDetails, goToBank, node, open, panel, phone, script, withDrawer, withInline } from './static.js';
-
-const unavailable = { code: 'pricing_unavailable', severity: 'error', detail: 'retry later' };
+import { button, desktop, expectInView, expectTotal, field, fillDetails, goToBank, holdBackQuotes, node, open, panel, phone, script, withDrawer, withInline } from './static.js';
 
 const notice = (page, hasText) => page.locator('[part~=info]', { hasText });
-
-/** Takes the shop's part out of each quote, until `busy` of the result is cleared. */
-async function holdBackQuotes(page) {
-  const shop = { busy: true };
-  await page.route('**/quote', async (route) => {
-    if (!shop.busy) return route.continue();
-    const response = await route.fetch();
-    const cart = await response.json();
-    const quote = { subtotal: cart.quote.subtotal, total: null, adjustments: [], shipping_options: [], messages: [unavailable] };
-    await route.fulfill({ response, json: { ...cart, quote } });
-  });
-  return shop;
-}
 
 /** Opens a page whose time passes only on request, and adds a mug. */
 async function openWithMug(page, body, options) {

@@ -4,7 +4,7 @@ import { checkAccessibility, eventually, inBrowser } from './harness.js';
 import { endpoints } from './pay-shop.js';
 import { alert, orderButton, thanks, Visit } from './pay-visit.js';
 import { expectText } from './shop.js';
-import { button, cartOf, desktop, expectInView, expectTotal, node, panel, script, smallPhone } from './static.js';
+import { button, cartOf, desktop, expectInView, expectTotal, holdBackQuotes, node, panel, script, smallPhone } from './static.js';
 
 const control = (page, name) => page.locator(`[name=${name}]`);
 const update = (page, changes) => page.evaluate(async ([node, changes]) => (await (await import(`${node}/cartd.js`)).cart).update(changes), [node, changes]);
@@ -129,6 +129,17 @@ inBrowser('a total that the pause has delayed is ordered only after the shopper 
   await expectOrderAt(visit, '€15.00');
 });
 
+inBrowser('a delayed total that Tab to the order button releases is not ordered at once', desktop, async (page) => {
+  const { visit } = await typeWithoutPause(page, taxByPostalCode);
+  await control(page, 'country').press('Tab');
+  await expectTotal(page, '€15.00');
+  await page.keyboard.press('Enter');
+  await page.getByText('Your total is ready.').waitFor();
+  await page.clock.runFor(1000);
+  await page.clock.resume();
+  await expectOrderAt(visit, '€15.00');
+});
+
 inBrowser('lines, codes, the country, shipping and the last field are quoted during the pause', desktop, async (page) => {
   const { quoted } = await typeWithoutPause(page, () => ({ adjustments: [] }));
   const cart = page.locator('cartd-cart');
@@ -210,6 +221,20 @@ inBrowser("the browser's messages stand in for those that a page's translation l
   assert.equal((await errorsWith('en', { 'label.name': 'Name' }))[1], 'This field is required.');
   assert.equal((await errorsWith('sv', {}))[1], 'This field is required.');
 });
+
+for (const [name, value] of Object.entries({ email: 'bea@shop.example', phone: '030 123456' })) {
+  inBrowser(`a quote that is held back after an edit of the ${name} needs no second press`, desktop, async (page) => {
+    endpoints.quote = taxByPostalCode;
+    await typePostalCodeLast(page, `${address} phone?`);
+    await control(page, 'postal_code').blur();
+    await expectTotal(page, '€15.00');
+    await holdBackQuotes(page);
+    await control(page, name).fill(value);
+    await page.keyboard.press('Enter');
+    await page.waitForURL('**/bank?*');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+}
 
 // The tests with a failing endpoint come last, because the node may then pause its calls.
 inBrowser('a missing quote for the last field does not skip the shipping options', smallPhone, async (page) => {

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { eventually, inBrowser, server } from './harness.js';
+import { pages } from './pay-shop.js';
 import { alert, atBank, setJWT, step, Visit } from './pay-visit.js';
 import { expectText } from './shop.js';
-import { button, desktop, expectCount, expectTotal, jwtFor, node } from './static.js';
+import { button, desktop, expectCount, expectTotal, jwtFor, node, script } from './static.js';
 
 const inline = { attributes: 'inline' };
 
@@ -83,6 +84,30 @@ for (const [event, cause] of Object.entries({
     assert.deepEqual(await page.evaluate('orders'), []);
   });
 }
+
+inBrowser("a started payment is forgotten on the shop's own return page", desktop, async (page) => {
+  const visit = await atBank(page);
+  await payInApp(visit);
+  pages.set(visit.path, `<!doctype html>${script}<h1>Thank you</h1><cartd-cart></cartd-cart>`);
+  await visit.return();
+  await eventually(async () => assert.equal(await startedIn(page), undefined));
+});
+
+inBrowser('the check of a started payment ends after two failures, and the next page repeats it', desktop, async (page) => {
+  const visit = await atBank(page, inline);
+  await Promise.all([settled(page), page.goto(visit.path)]);
+  await expectTotal(page, '€18.90');
+  const attempts = await page.locator('cartd-cart').evaluate(async ({ model }) => {
+    let attempts = 0;
+    model.client.settleCheckout = () => Promise.reject(new Error(`failure ${++attempts}`));
+    await model.payment.check();
+    return attempts;
+  });
+  assert.equal(attempts, 2);
+  await payInApp(visit);
+  await page.reload();
+  await visit.expectThanks();
+});
 
 const storageOf = (page) => page.evaluate(() => Object.values(sessionStorage).join());
 const control = (page, name) => page.locator(`[name=${name}]`);

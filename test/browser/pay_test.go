@@ -12,7 +12,7 @@ import (
 
 // TestPay tests <cartd-cart pay> against a node whose shop is in pay-shop.js.
 func TestPay(t *testing.T) {
-	runPayShop(t, []string{"pay", "pay-return", "pay-form"})
+	runPayShop(t, []string{"pay", "pay-return", "pay-form", "page-cache"})
 }
 
 // TestSameOrigin tests the proxies' configurations in docs/same-origin.md.

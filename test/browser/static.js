@@ -115,3 +115,18 @@ export async function prepare(page, title, email, total) {
   await acceptTerms(page);
   await expectTotal(page, total);
 }
+
+const unavailable = { code: 'pricing_unavailable', severity: 'error', detail: 'retry later' };
+
+/** Takes the shop's part out of each quote, until `busy` of the result is cleared. */
+export async function holdBackQuotes(page) {
+  const shop = { busy: true };
+  await page.route('**/quote', async (route) => {
+    if (!shop.busy) return route.continue();
+    const response = await route.fetch();
+    const cart = await response.json();
+    const quote = { subtotal: cart.quote.subtotal, total: null, adjustments: [], shipping_options: [], messages: [unavailable] };
+    await route.fulfill({ response, json: { ...cart, quote } });
+  });
+  return shop;
+}

@@ -23,7 +23,9 @@ export function watchStalls(listener: () => void): void {
 }
 
 function suspend({ persisted }: PageTransitionEvent): void {
-  if (persisted) visit?.abort();
+  // Other engines need no abort, and may still finish the write. On iOS, these browsers use WebKit and other names.
+  const otherEngine = /(Chrome|Firefox)\//.test(navigator.userAgent);
+  if (persisted && !otherEngine) visit?.abort();
 }
 
 function resume(): void {
@@ -59,7 +61,7 @@ const abortable = (store: UseStore, signal: AbortSignal): UseStore => (mode, use
   }
 });
 
-/** Returns a store that holds no transaction while the page is cached. It may call a transaction's callback again. */
+/** Returns a store that holds no transaction while WebKit caches the page. It may call a transaction's callback again. */
 export const resumable = (store: UseStore): UseStore => async (mode, use) => {
   for (;;) {
     const signal = await whileShown();

@@ -74,6 +74,8 @@ export interface Draft {
   preview?: Preview;
   state: State;
   pending: Command[];
+  /** Set if the page was left before the command was stored. The Back button can resume the write much later. */
+  interrupted?: boolean;
 }
 
 export const commandsOf = (entries: { command: Command }[]) => entries.map((entry) => entry.command);
@@ -198,3 +200,9 @@ export const nextRound = (change: Change): Change => (state) => {
   const changed = change(state);
   return changed && { ...changed, round: state.round + 1 };
 };
+
+/** Rejects the interrupted drafts for a cart that the browser has left since, as at a logout. */
+export function rejectOutdated(state: State, drafts: Draft[]): State {
+  const outdated = drafts.filter(({ interrupted, state: { key } }) => interrupted && key && key.id !== state.key?.id);
+  return outdated.length ? { ...state, ...nextRound(reject(outdated, cartReplaced))(state) } : state;
+}

@@ -3,7 +3,7 @@ import type { CartClient, Options } from './client.js';
 import { commands, type Submit } from './commands.js';
 import { follow } from './follow.js';
 import { overlay } from './overlay.js';
-import { commandsOf, enqueue, initial, isStray, nextRound, pendingOf, reject, type Change, type Draft } from './queue.js';
+import { commandsOf, enqueue, initial, isStray, nextRound, pendingOf, reject, rejectOutdated, type Change, type Draft } from './queue.js';
 import { createQuotes } from './quote.js';
 import { closed, errorOf, noResponse, requester } from './request.js';
 import { createSender } from './sender.js';
@@ -41,6 +41,10 @@ export function createTab(options: TabOptions) {
   let reported: number | undefined;
   let retrying = false;
 
+  globalThis.addEventListener?.('pageshow', ({ persisted }) => {
+    for (const draft of unstored) draft.interrupted = persisted;
+  }, { signal });
+
   const show = () => {
     const entries = [...pendingOf(state), ...unstored];
     const pending = commandsOf(entries);
@@ -72,6 +76,7 @@ export function createTab(options: TabOptions) {
         await transact(store, name, (stored) => {
           count = unstored.length;
           next = enqueue(stored ?? state, unstored);
+          next = rejectOutdated(next, unstored);
           return (next = { ...next, ...change?.(next) });
         });
       } else next = (await load(store, name)) ?? state;

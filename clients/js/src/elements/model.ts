@@ -23,7 +23,7 @@ import { readHandoff } from './handoff.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
 import { MissingTotal } from './missing-total.js';
-import { Payment, type PaymentProblem } from './payment.js';
+import { checkoutInURL, Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
 import { chargesShipping, skipsShipping } from './shipping-options.js';
 import { StartedPayment } from './started-payment.js';
@@ -45,6 +45,9 @@ const readingTime = 4000;
 
 /** How long the payment button stays blocked after its post, in ms. No event says that the shopper stopped a navigation. */
 const leavingTime = 10_000;
+
+/** Returns a string that changes with the parts of the address on which shipping options can depend. */
+const destinationOf = (cart: CurrentCart) => JSON.stringify({ ...cart.shipping_address, phone: undefined });
 
 /** Dispatches `change` whenever the elements must render again. */
 export class Model extends EventTarget {
@@ -95,6 +98,8 @@ export class Model extends EventTarget {
   #logIn!: ShopClient['logIn'];
   /** The titles from the previews of adds, by line key. */
   readonly #titles = new Map<string, Preview['title']>();
+  /** The destination of each quote that was shown. */
+  readonly #destinations = new WeakMap<Quote, string>();
   #onResponse!: (ok: boolean) => void;
   /** Whether the client's first response was a success. */
   readonly #firstResponseOK = new Promise<boolean>((resolve) => (this.#onResponse = resolve));
@@ -161,6 +166,7 @@ export class Model extends EventTarget {
     this.#cartId = cart.id;
     this.#noteDeferredTotal();
     if (!keepsQuote) this.quote = cart.id ? this.client?.currentQuote : undefined;
+    if (this.quote && !keepsQuote) this.#destinations.set(this.quote, destinationOf(cart));
     if (this.quote) this.quantityRules = this.quote.quantity_rules;
     const waitBegan = this.missingTotal.update(this.quote, { ordering: this.orderingViews.size > 0, cartChanged: keepsQuote });
     if (waitBegan) this.quoting?.reschedule?.();
@@ -260,7 +266,8 @@ export class Model extends EventTarget {
       const asShown = total && sameCodeAmounts(shown, quote);
       // A total that the shopper has seen needs no display quote, because the checkout takes its own. But only a display
       // quote lists the shipping options for a new address.
-      const mayLackShipping = shipping_address && !shipping_option && !chargesShipping(shown);
+      const sameDestination = shown && this.#destinations.get(shown) === destinationOf(client.current);
+      const mayLackShipping = shipping_address && !sameDestination && !shipping_option && !chargesShipping(shown);
       const needsPricing = !asShown || mayLackShipping;
       const lacksQuote = quote ? needsPricing && lacksPricing(quote) : mayLackShipping;
       const mustChoose = quote && skipsShipping(quote, shipping_option ?? '');
@@ -390,6 +397,9 @@ export class Model extends EventTarget {
     const { url, currency, reminder } = this.options;
     const store = await defaultStore();
     this.startedPayment = new StartedPayment(store, url, currency);
+    // A return page without <cartd-cart pay> shows the result itself, so no later page must show it again.
+    const returned = checkoutInURL();
+    if (returned) void this.startedPayment.remove(returned);
     const login = new BrowserLogin(this.options, store, this.#loginChanged, this.startedPayment.forget);
     this.login = login;
     login.check();

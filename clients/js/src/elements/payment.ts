@@ -14,6 +14,9 @@ const parameter = 'cartd_checkout';
 const pollInterval = 2000;
 const pollTime = 60_000;
 
+/** How often a check may fail if the shopper is not waiting for it. The next page view checks again. */
+const maxBackgroundFailures = 2;
+
 /** A problem that the cart describes with the shop's message, or else with a label. */
 export type PaymentProblem = Problem & { label?: Exclude<Label, 'cart_unreachable' | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>; message?: string };
 
@@ -38,6 +41,8 @@ interface PaymentModel {
   problem?: PaymentProblem;
   notify(): void;
 }
+
+export const checkoutInURL = (): string | undefined => new URLSearchParams(location.search).get(parameter)?.match(/^[\w-]+/)?.[0];
 
 const isWebURL = (url = '') => /^https?:\/\//i.test(url);
 
@@ -116,7 +121,7 @@ export class Payment {
 
   /** Follows the checkout that the page's URL names, or else looks for a payment that this browser has started. */
   readURL(): void {
-    const id = new URLSearchParams(location.search).get(parameter)?.match(/^[\w-]+/)?.[0];
+    const id = checkoutInURL();
     const unchanged = id ? id === this.#id : location.href === this.#href;
     if (unchanged) return;
     this.#follow(id);
@@ -140,6 +145,7 @@ export class Payment {
     const deadline = performance.now() + pollTime;
     const client = await this.#model.opened;
     const id = this.#id ?? (await this.#startedId());
+    let failures = 0;
     // Only the first response may have the shop's message, so a run that has been replaced must not ask.
     while (id && run === this.#run) {
       const outcome = await client.settleCheckout(id).catch((error: Failure) => error);
@@ -148,6 +154,8 @@ export class Payment {
       if (outcome instanceof Error) {
         // A customer's token may still arrive. The model then checks again.
         if ([401, 403, 404, 410].includes(outcome.problem?.status!)) return this.#set(this.#id ? 'payment_unknown' : undefined);
+        failures++;
+        if (!this.#id && failures === maxBackgroundFailures) return;
         delay = Math.max(delay, withJitter(outcome.retryAfter ?? 0));
       } else if (!this.#id) {
         return this.#recall(outcome);

@@ -18,7 +18,7 @@ export class Typing {
   #timer?: ReturnType<typeof setTimeout>;
   /** The urgent contents of the cart that last had a quote. */
   #quoted?: string;
-  /** Whether a quote is waiting, or was requested only because the pause had passed. */
+  /** Whether a quote is waiting, or has waited until the shopper may be about to order. */
   #deferred = false;
 
   /** @param resume requests the deferred quote, if there is one */
@@ -36,7 +36,9 @@ export class Typing {
   /** Handles the form's `focusout` event. */
   onLeave = (event: FocusEvent): void => {
     const next = event.relatedTarget as Element | null;
-    if (!next?.closest('#order .field')) this.#finish();
+    // The released quote could arrive between Tab and Enter, so it still counts as deferred.
+    if (next?.matches('[form=order]')) this.#endPause();
+    else if (!next?.closest('#order .field')) this.#finish();
   };
 
   /** Reports whether the quote for the client's cart must wait. */
