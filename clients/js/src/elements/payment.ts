@@ -42,7 +42,7 @@ interface PaymentModel {
   notify(): void;
 }
 
-export const checkoutInURL = (): string | undefined => new URLSearchParams(location.search).get(parameter)?.match(/^[\w-]+/)?.[0];
+export const checkoutInURL = (): string | undefined => new URLSearchParams(globalThis.location?.search).get(parameter)?.match(/^[\w-]+/)?.[0];
 
 const isWebURL = (url = '') => /^https?:\/\//i.test(url);
 
