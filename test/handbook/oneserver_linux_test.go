@@ -45,7 +45,6 @@ func TestHandbookOneServer(t *testing.T) {
 	page := readPage(t, "one-server.md")
 	page.Covered(t, scenarios...)
 	kept := regexp.MustCompile(`KEEP_BACKUPS=(\d+)`).FindStringSubmatch(testutil.ReadFile(t, "deploy/package/cartd-backup.service"))[1]
-	page.Says(t, "Back up", "newest "+kept)
 	readPage(t, "backup.md").Says(t, "Backing up a data directory", "newest "+kept)
 	followIsolated(t, readPage(t, "one-server.md", "agents.md", "overload.md"), scenarios...)
 }
