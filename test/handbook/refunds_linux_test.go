@@ -79,7 +79,11 @@ func (in *incident) awaitNoRefunds(s *harness.Site) {
 	in.t.Helper()
 	harness.Await(in.t, "no refund is open", func() bool {
 		s.SQL("UPDATE cartd_ledger_watches SET due_at = 1, quiet_since = 1 WHERE due_at IS NOT NULL")
-		watches := s.Machines[0].Status().Checkout.Watches
-		return watches.Owed+watches.Withheld == 0
+		var open int64
+		for _, m := range s.Machines { // the counts of one node may predate the refund
+			watches := m.Status().Checkout.Watches
+			open += watches.Owed + watches.Withheld
+		}
+		return open == 0
 	})
 }
