@@ -64,8 +64,10 @@ inBrowser('a continued payment that is processing is shown, despite a failed che
   await page.route('**/settle', (route) => route.abort(), { times: 1 });
   await page.goto(visit.path);
   await expectText(step(page), /^Checking your payment/);
+  const spinner = await step(page).locator('svg').elementHandle();
   visit.payments[0].state = 'paid';
   await visit.expectThanks();
+  assert.equal(await spinner.evaluate((svg) => svg.isConnected), false, 'WebKit can leave a reused spinner rotated');
 });
 
 for (const [event, cause] of Object.entries({

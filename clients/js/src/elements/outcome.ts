@@ -30,11 +30,13 @@ export function outcomeView(model: Model, cart: Cart): TemplateResult {
   const close = cart.inline ? nothing : button('continue', () => cart.close());
   const leave = returnsToCart ? button('back', payment.dismiss) : close;
 
+  // A template of its own gives the spinner its own element. WebKit can leave a reused one at the spinner's last angle.
+  const symbol = waiting ? html`${icon('arc')}` : icon(placed ? 'check' : 'bag');
   const number = placed && checkout!.order_id;
   return html`
     <div part=${placed ? 'thanks' : 'payment'} class="outcome" data-step=${step}>
       <div id="outcome" role="status" tabindex="-1">
-        ${icon(placed ? 'check' : waiting ? 'arc' : 'bag')}
+        ${symbol}
         <h3>${label(step)}</h3>
         ${checkout || waiting ? nothing : html`<p>${label('payment_promise')}</p>`}
         ${number ? html`<p>${label('order_number')} <strong part="order-number"><bdi>${number}</bdi></strong></p>` : nothing}

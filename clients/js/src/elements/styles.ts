@@ -168,7 +168,6 @@ dialog .bar .price { display: none; }
   dialog:dir(rtl) { --_offscreen: -100%; }
   [data-step=payment_waiting] svg { animation: turn 1s linear infinite; }
 }
-/* With the property rotate, WebKit leaves the next icon at the spinner's last angle. */
 @keyframes turn { to { transform: rotate(1turn); } }
 @keyframes enter { from { translate: var(--_offscreen, 100%); } }
 
