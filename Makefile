@@ -177,15 +177,20 @@ UNINSTRUMENTED := $(addprefix modernc.org/,sqlite/lib libc memory) $(addprefix c
 # Only cartd's own uses of unsafe.Pointer are checked. Omitting DWARF shortens the build.
 RACE_FLAGS := -race '-gcflags=all=-dwarf=false -d=checkptr=0' -gcflags=./...=-dwarf=false \
 	$(foreach package,$(UNINSTRUMENTED),'-gcflags=$(package)=-dwarf=false -race=false')
-# The first keeps both cores busy while the others wait for their nodes.
-RACE_FIRST := ./gossip ./test/e2e/cluster ./test/e2e/region ./test/e2e/customer ./test/e2e/demo ./test/e2e/node
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m
+# The detector crashes if two threads fire timers of one synctest bubble at once (go.dev/issue/78156). On one thread, it still
+# reports unsynchronized accesses. The packages in test/e2e have no bubbles, and keep all threads.
+RACE_SYNCTEST := $(RACE) -cpu 1
+E2E_PATTERNS   = ./test/e2e/% $(shell $(GO) list -m)/test/e2e/%
 
+race: with_bubbles = $(filter-out $(E2E_PATTERNS),$(call race_packages,e2e))
+race: without_bubbles = $(filter $(E2E_PATTERNS),$(call race_packages,e2e))
 race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
-	@$(RACE) -tags e2e $(if $(filter ./...,$(PACKAGES)),$(RACE_FIRST)) $(call race_packages,e2e)
+	@$(if $(with_bubbles),$(RACE_SYNCTEST) -tags e2e $(with_bubbles))
+	@$(if $(without_bubbles),$(RACE) -tags e2e $(without_bubbles))
 
 race-short: ## like race, for the default tier and the tests of a cluster
-	@$(RACE) $(call race_packages,)
+	@$(RACE_SYNCTEST) $(call race_packages,)
 	@$(RACE) -tags e2e ./test/e2e/cluster
 
 # Repeating all tests in full would take days.
