@@ -59,7 +59,7 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 	}
 	r.server = pgtest.StartWith(c.t, pgtest.Options{
 		Dir: filepath.Join(home, r.host.name), Data: p.emptyDatabase, Log: r.serverLog(),
-		Namespace: r.host.namespace, Address: r.host.address.String(),
+		Namespace: r.host.namespace, Address: r.host.address.String(), Settings: r.serverSettings(),
 	})
 	if n.standby || n.roomyStandby || n.zones {
 		r.addStandby(net)
@@ -71,6 +71,12 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 		r.setUpPooler()
 	}
 	return r
+}
+
+// serverSettings allows the connections that docs/postgresql.md requires for the region's nodes, if the default is too low.
+func (r *region) serverSettings() []string {
+	const byDefault, perNode, reserve = 100, 7 + 8, 10
+	return []string{fmt.Sprint("max_connections=", max(byDefault, perNode*len(r.nodes)+reserve))}
 }
 
 func (r *region) String() string { return cmp.Or(r.name, "the region") }
