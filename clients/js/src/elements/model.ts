@@ -292,7 +292,7 @@ export class Model extends EventTarget {
     else this.#leaving = setTimeout(this.#stopPaying, leavingTime);
   }
 
-  /** A deferred quote arrives just as a shopper who has finished typing presses the order button. */
+  /** Marks a total as late if a deferred quote changed it, because the shopper may order before seeing it. */
   #noteDeferredTotal(): void {
     const next = this.client?.currentQuote;
     if (!next) return;
