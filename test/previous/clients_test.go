@@ -48,11 +48,17 @@ func TestJavaScriptClient(t *testing.T) {
 	installed := filepath.Join(client, "node_modules", "cartd-client")
 	harness.NoError(t, os.Symlink(client, installed))
 
+	// An installation from Git has the whole repository as its package.
+	gitApp := t.TempDir()
+	gitModules := filepath.Join(gitApp, "node_modules")
+	harness.NoError(t, os.Mkdir(gitModules, 0o700))
+	harness.NoError(t, os.Symlink(filepath.Join(client, "..", ".."), filepath.Join(gitModules, "cartd-client")))
+
 	// This file tests how the release was packed, which no later node can change.
 	files := slices.DeleteFunc(glob(t, client, "test/*.test.js"), func(file string) bool {
 		return filepath.Base(file) == "package.test.js"
 	})
-	env := append([]string{"CARTD=" + cartd, "APP=" + client, "CHROMIUM=" + findChromium(t)}, patientNode...)
+	env := append([]string{"CARTD=" + cartd, "APP=" + client, "GIT_APP=" + gitApp, "CHROMIUM=" + findChromium(t)}, patientNode...)
 	args := append([]string{"--test", "--test-reporter=spec", "--test-concurrency=2", "--test-timeout=300000"}, files...)
 	wantNodeTestsRan(t, runWith(t, env, client, "node", args...))
 }
