@@ -36,7 +36,8 @@ type Limit struct {
 	window window
 	delay  time.Duration // of the previous window
 
-	trend trend
+	trend     trend
+	resumedAt time.Time // when the latest stall ended
 
 	// The calls in flight when there last was no queue. A run of expensive calls must not cut the limit below that.
 	safe   int
@@ -65,7 +66,10 @@ func (l *Limit) Value(now time.Time) (limit int, lowered bool) {
 
 // Exhausted notes that a call has to wait, because the limit is reached.
 func (l *Limit) Exhausted(now time.Time) {
-	l.window.exhausted = true
+	// The calls that waited during a stall all start at its end, which says nothing about the server's queue.
+	if now.Sub(l.resumedAt) > l.opts.Timeout {
+		l.window.exhausted = true
+	}
 	if _, lowered := l.Value(now); lowered {
 		l.neededAt = now
 	}
@@ -155,6 +159,7 @@ func (l *Limit) conclude(now time.Time) {
 	case !lowered:
 	case l.stalled && w.timeouts == 0:
 		l.limit = 0
+		l.resumedAt = now
 		l.trend = trend{}
 	case tolerable:
 		l.explore(now)
