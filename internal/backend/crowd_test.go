@@ -260,6 +260,25 @@ func TestQuotesReturnSoonAfterAStall(t *testing.T) {
 	}
 }
 
+// A second stall counts as a queue, so the limit has to rise again by itself.
+func TestQuotesReturnAfterRepeatedStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stalls := func(c call) time.Duration {
+			for _, ends := range []time.Duration{13 * time.Second, 21 * time.Second} {
+				if left := ends - c.at; left > 0 && left < 3*time.Second {
+					return left + rarelyCheap(c)
+				}
+			}
+			return rarelyCheap(c)
+		}
+		r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
+		r.run(time.Minute)
+		if perSecond := r.quotes.Load() / 60; r.lost.Load() > 12*perSecond {
+			t.Error("want to lose at most the quotes of twice the stalls' duration")
+		}
+	})
+}
+
 // Each burst ends shortly before its last quote would have timed out in the shop's own queue.
 func TestBurstLosesNoQuote(t *testing.T) {
 	for _, seconds := range []int{0, 1, 2, 4, 8} {

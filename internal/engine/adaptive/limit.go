@@ -12,6 +12,7 @@ const (
 	// The first responses may have queued already. Halving the limit now and then reveals faster ones.
 	probeEvery   = 6 * time.Second
 	safeFor      = 4 * time.Second
+	usualFor     = 20 * time.Second
 	rebaseAfter  = 8 * time.Second  // of a delay above the tolerance
 	releaseAfter = 10 * time.Second // without a call that had to wait
 )
@@ -42,6 +43,11 @@ type Limit struct {
 	// The calls in flight when there last was no queue. A run of expensive calls must not cut the limit below that.
 	safe   int
 	safeAt time.Time
+
+	// The mean response time when there last was no queue, if the base is far below it. If cheap calls are rare, most windows
+	// have none, and would show a delay at any limit.
+	usual   time.Duration
+	usualAt time.Time
 
 	limit    int  // 0 unless it applies
 	stalled  bool // it applies only because the server has stopped responding
@@ -140,10 +146,12 @@ func (l *Limit) conclude(now time.Time) {
 	w.delay = delay
 	if lowered { // the bias would leave workers idle; before that, a growing queue also makes the responses vary
 		w.delay -= bias
+		w.delay = min(w.delay, l.beyondUsual(now))
 	}
 	l.delay = w.delay
 	l.trend.add(now, w, l.tolerance()/3)
 	l.updateSafe(now, delay)
+	l.updateUsual(now, delay)
 	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
 	if tolerable || !lowered {
 		l.goodAt = now
@@ -187,11 +195,32 @@ func (l *Limit) updateSafe(now time.Time, delay time.Duration) {
 	}
 }
 
+func (l *Limit) updateUsual(now time.Time, delay time.Duration) {
+	w := &l.window
+	noQueue := delay <= l.tolerance()/4 && w.timeouts == 0
+	if noQueue && w.hasCheapCall() {
+		l.usual = w.meanTook()
+		l.usualAt = now
+	}
+}
+
+// sawCheapCall reports whether usual is current. No probe could then find a much lower base.
+func (l *Limit) sawCheapCall(now time.Time) bool { return now.Sub(l.usualAt) <= usualFor }
+
+// beyondUsual returns an upper bound for the window's queue delay.
+func (l *Limit) beyondUsual(now time.Time) time.Duration {
+	mean := l.window.meanTook()
+	if !l.sawCheapCall(now) {
+		return mean
+	}
+	return max(0, mean-l.usual)
+}
+
 // explore raises the limit after a window with a tolerable delay, unless it is time to look for a lower base.
 func (l *Limit) explore(now time.Time) {
 	w := &l.window
 	noQueue := w.delay <= l.tolerance()/4
-	probeDue := now.Sub(l.probedAt) >= probeEvery && !noQueue
+	probeDue := now.Sub(l.probedAt) >= probeEvery && !noQueue && !l.sawCheapCall(now)
 	switch {
 	case w.improved, probeDue:
 		l.probedAt = now

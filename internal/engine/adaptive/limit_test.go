@@ -59,3 +59,21 @@ func TestBacklogOfAStallDoesNotLowerTheLimit(t *testing.T) {
 		t.Errorf("the limit is %d again", limit)
 	}
 }
+
+func TestRareCheapCallsDoNotKeepTheLimitLow(t *testing.T) {
+	s := newServer()
+	s.Exhausted(s.now)
+	s.respondUntil(t, expensive, true)
+
+	// Cheap calls are too rare to keep a safe limit, and too frequent for a new base.
+	const interval = safeFor + time.Second
+	for range 12 {
+		for end := s.now.Add(interval); s.now.Before(end); {
+			s.respond(1, expensive)
+		}
+		s.respond(1, cheap)
+	}
+	if limit, lowered := s.Value(s.now); lowered {
+		t.Errorf("the limit is still %d", limit)
+	}
+}

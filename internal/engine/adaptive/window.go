@@ -31,6 +31,8 @@ type durations struct {
 	sum, least time.Duration
 }
 
+func (d durations) mean() time.Duration { return d.sum / time.Duration(d.count) }
+
 func newWindow(now time.Time) window { return window{began: now, kinds: make(map[string]durations)} }
 
 func (w *window) add(now time.Time, s Sample) {
@@ -60,10 +62,10 @@ func (w *window) complete(now time.Time) bool {
 //
 // If costs vary, even the cheapest of a few calls costs more than the base. bias estimates that part of the delay.
 func (w *window) queueDelay(bases map[string]time.Duration) (delay, bias time.Duration) {
-	mean := w.took / time.Duration(w.samples)
+	mean := w.meanTook()
 	excess := durations{least: math.MaxInt64}
 	for kind, d := range w.kinds {
-		if d.sum/time.Duration(d.count) < mean/10 {
+		if d.mean() < mean/10 {
 			continue
 		}
 		excess.count += d.count
@@ -74,6 +76,18 @@ func (w *window) queueDelay(bases map[string]time.Duration) (delay, bias time.Du
 	return excess.least, min(excess.least, (excess.sum/count-excess.least)/count)
 }
 
+// hasCheapCall reports whether a call took almost no time, compared with the others of its kind.
+func (w *window) hasCheapCall() bool {
+	for _, d := range w.kinds {
+		if d.least < d.mean()/10 {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *window) meanTook() time.Duration { return w.took / time.Duration(w.samples) }
+
 func (w *window) allTimedOut() bool { return w.timeouts == w.samples }
 
 func (w *window) meanInFlight() float64 { return float64(w.inFlight) / float64(w.samples) }
@@ -83,7 +97,7 @@ func (w *window) inFlightFor(delay time.Duration) int {
 	if w.allTimedOut() { // the real delay is unknown
 		return int(w.meanInFlight() / 2)
 	}
-	took := max(w.took/time.Duration(w.samples), time.Millisecond)
+	took := max(w.meanTook(), time.Millisecond)
 	wanted := max(took-w.delay, 0) + delay
 	return int(w.meanInFlight() * float64(wanted) / float64(took))
 }
