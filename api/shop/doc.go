@@ -11,9 +11,8 @@
 // With [Endpoints.Payment], cartd takes each checkout to a paid order. Your function only creates, looks up, cancels or
 // refunds one payment on your provider's hosted page. Save the order in [Webhooks.CheckoutCompleted].
 //
-// A pending payment attempt blocks the whole cart: no other checkout of the cart can be paid, even for other goods. For a
-// method that takes days, such as a direct debit, report the payment as paid as soon as you accept the order, and wait for
-// the money in your order system.
+// A pending payment attempt blocks the whole cart: no other checkout of the cart can be paid, even for other goods. Report a
+// direct debit as [PaymentProcessing] until the bank has decided. cartd then keeps the checkout beyond its expiry.
 //
 // To sell no more than you have, set [Product.SalesLimit], or list a [Hold] in a [QuoteResponse]. A pending attempt keeps
 // its units from other shoppers.
@@ -34,6 +33,9 @@
 //   - The shopper returns from the provider's page: [Payments.Resume].
 //   - The provider's webhook reports a payment: [Payments.ResumePayment].
 //   - cartd's webhook reports checkout.expired: [Payments.Cancel].
+//
+// For a method that takes days, a [Provider] reports [StatePaid] as soon as you accept the order. Wait for the money in your
+// order system.
 //
 // A shop can offer both ways. cartd and [Payments] each leave the other's attempts alone.
 package shop

@@ -47,7 +47,7 @@ type PaymentState string
 // The states in a [PaymentResponse]. After [ActionRefund], only PaymentProcessing and PaymentFailed are valid.
 const (
 	PaymentOpen       PaymentState = "open"       // the shopper can still pay
-	PaymentProcessing PaymentState = "processing" // the provider will decide soon
+	PaymentProcessing PaymentState = "processing" // the provider has not decided yet, which can take days
 	PaymentPaid       PaymentState = "paid"       // the shop accepts the order
 	PaymentFailed     PaymentState = "failed"     // it holds no money: refused, declined, canceled, expired or refunded
 )
