@@ -13,13 +13,7 @@ import (
 
 // correctedResults lists the wrong results that a release's browser tests expect, with the right ones. The changelog must
 // name each correction.
-var correctedResults = map[released.Release][]edit{
-	released.Sixth: {
-		// Many mailers reject a domain that is not in ASCII.
-		{"test/browser/checkout.test.js", "['ada@straße.example', 'FR'", "['ada@xn--strae-oqa.example', 'FR'"},
-		{"test/browser/checkout.test.js", ".email, 'ada@straße.example')", ".email, 'ada@xn--strae-oqa.example')"},
-	},
-}
+var correctedResults = map[released.Release][]edit{}
 
 // TestStaticShop runs the release's static shop and its tests, with the payment endpoint and with the shop's own payments.
 // The pages load the custom elements from this build's node.

@@ -32,8 +32,10 @@ var (
 	Fifth = Release{Version: "0.5.0", Commit: "5c6cc4a", MaxWire: 6}
 	// Sixth adds the payment endpoint, shopping agents, and searches for a cart during a database outage.
 	Sixth = Release{Version: "0.6.0", Commit: "59b1bdc", MaxWire: 7}
+	// Seventh adds direct debits, the list of tasks, the products fallback, and the choice among PostgreSQL servers.
+	Seventh = Release{Version: "0.7.0", Commit: "9fa65f6", MaxWire: 7}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh}
 )
 
 // Latest returns the newest release, which is the one before this build.
