@@ -93,7 +93,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	server := serveDemo(listener, c.hosts.Only(cluster.Handler(pages)), log)
 	if cluster.Ready(cmd.Context()) == nil {
 		url := "http://" + listener.Addr().String()
-		demoBanner(cmd.OutOrStdout(), c, url, file.Name(), time.Since(began))
+		demoBanner(cmd.OutOrStdout(), c, cluster, url, file.Name(), time.Since(began))
 		if c.open {
 			if err := openBrowser(url); err != nil {
 				fmt.Fprintln(cmd.ErrOrStderr(), "cartd: cannot open a browser:", err)
@@ -163,9 +163,16 @@ func (s *demoServer) stop() error {
 	return err
 }
 
-func demoBanner(w io.Writer, c demoConfig, url, log string, took time.Duration) {
-	fmt.Fprintf(w, "\n  cartd demo   %s\n\n  %s: %d nodes each, ready in %.1f s; they log to %s\n  Press Ctrl-C to stop.\n\n",
-		url, strings.Join(demoRegionNames(c.regions), ", "), c.nodes, took.Seconds(), log)
+func demoBanner(w io.Writer, c demoConfig, cluster *demo.Cluster, url, log string, took time.Duration) {
+	regions := demoRegionNames(c.regions)
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n  cartd demo   %s\n\n", url)
+	for _, region := range regions {
+		fmt.Fprintf(&b, "  API in %s    %s%s\n", region, url, cluster.APIPath(region))
+	}
+
+	fmt.Fprintf(&b, "\n  %s: %d nodes each, ready in %.1f s; they log to %s\n", strings.Join(regions, ", "), c.nodes, took.Seconds(), log)
+	fmt.Fprintf(w, "%s  Press Ctrl-C to stop.\n\n", &b)
 }
 
 // demoConfig holds the flags of cartd demo.

@@ -29,15 +29,27 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 	mux.HandleFunc("PATCH /demo/shop", c.patchShop)
 	mux.HandleFunc("GET /demo/events", c.events)
 	mux.HandleFunc("GET /demo/carts/{cart}/history", c.getHistory)
-	mux.Handle("/demo/nodes/{node}/v1/", c.proxy())
-	mux.Handle("/", web.Handler(page, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		writeProblem(w, r, http.StatusNotFound, "not-found", "Path not found", "")
-	})))
+	proxy := c.proxy()
+	mux.Handle(nodesPath+"{node}/v1/", proxy)
+	mux.Handle(nodesPath+"{node}/readyz", proxy)
+	mux.Handle("/", web.Handler(page, http.HandlerFunc(c.pathNotFound)))
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, r, http.StatusForbidden, "forbidden", "Cross-site requests may not change the demo", "")
 	}))
 	return protection.Handler(mux)
+}
+
+// nodesPath is followed by a node's name, and then by a path of that node's API.
+const nodesPath = "/demo/nodes/"
+
+// APIPath returns the path under which [Cluster.Handler] serves the API of a region's first node.
+func (c *Cluster) APIPath(region string) string { return nodesPath + c.nodesOf(region)[0].name }
+
+// pathNotFound says where the API is, because the demo's default port is also that of a single node.
+func (c *Cluster) pathNotFound(w http.ResponseWriter, r *http.Request) {
+	api := "http://" + r.Host + c.APIPath(c.options.Regions[0].Name)
+	writeProblem(w, r, http.StatusNotFound, "not-found", "Path not found", "each node of the demo has its own API address, such as "+api)
 }
 
 // proxy forwards requests to a node's public listener and streams the responses back without buffering.
@@ -52,8 +64,8 @@ func (c *Cluster) proxy() http.Handler {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			name := r.In.PathValue("node")
 			base := &url.URL{Scheme: "http", Host: c.node(name).at(apiPort)}
-			r.Out.URL.Path = strings.TrimPrefix(r.Out.URL.Path, "/demo/nodes/"+name)
-			r.Out.URL.RawPath = strings.TrimPrefix(r.Out.URL.RawPath, "/demo/nodes/"+name)
+			r.Out.URL.Path = strings.TrimPrefix(r.Out.URL.Path, nodesPath+name)
+			r.Out.URL.RawPath = strings.TrimPrefix(r.Out.URL.RawPath, nodesPath+name)
 			r.SetURL(base)
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) { down(w, r, err.Error()) },
