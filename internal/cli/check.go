@@ -44,9 +44,14 @@ func checkCommand(environ []string) *cobra.Command {
 			"creates no payment and sends no webhook. Standard error lists the parts that were not tested.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := c.load(cmd, environ); err != nil {
+			err := c.load(cmd, environ)
+			for _, v := range c.ignored {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", v.WithRemedy())
+			}
+			if err != nil {
 				return err
 			}
+
 			if err := shop.loadProducts(cmd, c.access.catalog.source()); err != nil {
 				return usageError{err}
 			}
@@ -58,7 +63,7 @@ func checkCommand(environ []string) *cobra.Command {
 				return err
 			}
 			shop.printUntested(cmd.ErrOrStderr(), c.node())
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "ok")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ok")
 			return err
 		},
 	}

@@ -44,6 +44,7 @@ type config struct {
 	public      publicConfig
 	cluster     clusterConfig
 	observe     observeConfig
+	ignored     ignoredVariables
 }
 
 // flags declares all flags of serve on f. Each one also needs an entry in [ServeFlagGroups].
@@ -84,8 +85,10 @@ func (c *config) flags(f *pflag.FlagSet) {
 }
 
 // load fills in unset flags from the environment and validates the result. All its errors are usage errors.
-func (c *config) load(cmd *cobra.Command, environ []string) error {
-	if err := fromEnvironment(cmd, environ); err != nil {
+// The caller must report c.ignored even after an error, which an ignored variable may have caused.
+func (c *config) load(cmd *cobra.Command, environ []string) (err error) {
+	c.ignored, err = applyEnvironment(cmd.Flags(), environ)
+	if err != nil {
 		return usageError{err}
 	}
 	if err := c.check(cmd.Flags().Changed); err != nil {
@@ -104,6 +107,7 @@ func (c *config) node() node.Config {
 		DatabaseURL:      c.databaseURL,
 		DatabaseURLFile:  c.urlFiles.database,
 		FsyncElsewhere:   c.fsync.elsewhere,
+		IgnoredVariables: c.ignored,
 		Limits:           rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:           int64(c.memory),
 		AuditRate:        c.auditRate,

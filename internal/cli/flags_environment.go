@@ -19,55 +19,76 @@ import (
 // envPrefix is the prefix of all environment variables that set flags.
 const envPrefix = "CARTD_"
 
-// fromEnvironment sets each flag that is not on the command line from its variable, such as --data-dir from
-// CARTD_DATA_DIR. It skips a variable that would contradict a flag on the command line; see overriddenBy.
+// fromEnvironment calls applyEnvironment, and prints a warning for each variable that it has ignored.
+func fromEnvironment(cmd *cobra.Command, environ []string) error {
+	ignored, err := applyEnvironment(cmd.Flags(), environ)
+	for _, v := range ignored {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", v)
+	}
+	return err
+}
+
+// applyEnvironment sets each flag that is not on the command line from its variable, such as --data-dir from
+// CARTD_DATA_DIR. It skips and returns the variables that would contradict a flag on the command line; see overriddenBy.
 //
 // An unknown CARTD_ variable is an error, because it is probably misspelled. There are two exceptions: the variables of
 // other commands, since commands often share one environment, and those that Kubernetes sets for a Service.
-func fromEnvironment(cmd *cobra.Command, environ []string) error {
-	flags := cmd.Flags()
-	known := make(map[string]*pflag.Flag) // by variable name; nil for the variables of other commands
-	others := pflag.NewFlagSet("", pflag.ContinueOnError)
-	new(config).flags(others)
-	new(adminConfig).flags(others)
-	new(healthConfig).flags(others)
-	new(apiConfig).flags(others)
-	others.VisitAll(func(f *pflag.Flag) { known[envName(f)] = nil })
-	flags.VisitAll(func(f *pflag.Flag) {
-		if name := envName(f); name != "" {
-			known[name] = f
-		}
-	})
+func applyEnvironment(flags *pflag.FlagSet, environ []string) (ignored ignoredVariables, err error) {
+	known := knownVariables(flags)
 	given := make(map[string]bool)
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
 	hasLedger := given[ledgerURLFlag] || given[ledgerURLFileFlag] ||
 		hasEnv(environ, "CARTD_LEDGER_URL") || hasEnv(environ, "CARTD_LEDGER_URL_FILE")
+
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, envPrefix) || kubernetesServiceVar.MatchString(entry) {
 			continue
 		}
 		f, ok := known[name]
-		switch {
-		case !ok:
-			return fmt.Errorf("unknown %s%s", name, didYouMean(envPrefix, name, slices.Sorted(maps.Keys(known))))
-		case f == nil, f.Changed, given[secretTwin(flags, f)]:
+		if !ok {
+			return nil, fmt.Errorf("unknown %s%s", name, didYouMean(envPrefix, name, slices.Sorted(maps.Keys(known))))
+		}
+		if f == nil || f.Changed || given[secretTwin(flags, f)] || given[urlTwins[f.Name]] {
 			continue
-		case f.Name == fsyncElsewhereFlag && hasLedger: // it also applies to the ledger, so --data-dir does not override it
-		case given[overriddenBy[f.Name]], given[urlTwins[overriddenBy[f.Name]]], given[urlTwins[f.Name]]:
+		}
+
+		appliesToLedger := f.Name == fsyncElsewhereFlag && hasLedger
+		if by := overridingFlag(flags, given, f.Name); by != nil && !appliesToLedger {
+			ignored.add(name, value, by)
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {
-			return fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: their flags accept any value
+			return nil, fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: their flags accept any value
 		}
 	}
+
 	if err := readURLFiles(flags); err != nil {
-		return err
+		return nil, err
 	}
 	if err := followAdminListen(flags, environ); err != nil {
-		return err
+		return nil, err
 	}
-	return fromPlatform(flags, given, environ)
+	err = fromPlatform(flags, given, environ, &ignored)
+	return ignored, err
+}
+
+// knownVariables returns the flag of each valid variable. It is nil for the variables of other commands.
+func knownVariables(flags *pflag.FlagSet) map[string]*pflag.Flag {
+	others := pflag.NewFlagSet("", pflag.ContinueOnError)
+	new(config).flags(others)
+	new(adminConfig).flags(others)
+	new(healthConfig).flags(others)
+	new(apiConfig).flags(others)
+
+	known := make(map[string]*pflag.Flag)
+	others.VisitAll(func(f *pflag.Flag) { known[envName(f)] = nil })
+	flags.VisitAll(func(f *pflag.Flag) {
+		if name := envName(f); name != "" {
+			known[name] = f
+		}
+	})
+	return known
 }
 
 // kubernetesServiceVar matches the NAME=value entries that Kubernetes adds to every container in a namespace, for each
@@ -80,43 +101,48 @@ var kubernetesServiceVar = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings
 	`PORT_[0-9]+_(TCP|UDP|SCTP)_(PROTO=(tcp|udp|sctp)|PORT=[0-9]+|ADDR=[0-9a-f.:]+)`,
 }, "|") + `)$`)
 
-// overriddenBy maps each flag that configures one kind of store to the flag that selects the other kind. If that other
-// flag is on the command line, the first flag's variable is ignored.
-var overriddenBy = map[string]string{
-	databaseURLFlag: dataDirFlag, databaseURLFileFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag,
-}
-
 // envName returns the name of the environment variable that sets f, or "" if there is none.
 func envName(f *pflag.Flag) string { return program.Variable("cartd", f) }
 
 const (
-	platformEnvFlag = "platform-env"
-	platformEnvVar  = envPrefix + "PLATFORM_ENV"
+	platformEnvFlag     = "platform-env"
+	platformEnvVar      = envPrefix + "PLATFORM_ENV"
+	platformDatabaseVar = "DATABASE_URL"
 )
+
+// followsPlatform reports whether --platform-env is set. A command without that flag passes nil and follows its variable, so
+// that restore or migrate uses the same database as the nodes.
+func followsPlatform(flag *pflag.Flag, environ []string) bool {
+	setting, _ := lookupEnv(environ, platformEnvVar)
+	if flag != nil {
+		setting = flag.Value.String()
+	}
+	on, _ := strconv.ParseBool(setting)
+	return on
+}
 
 // fromPlatform applies the variables PORT and DATABASE_URL, if --platform-env is set. It runs after the CARTD_
 // variables have been applied; onCommandLine holds the flags that were set before those.
-//
-// A command without the flag follows its variable, so that restore or migrate uses the same database as the nodes.
-func fromPlatform(flags *pflag.FlagSet, onCommandLine map[string]bool, environ []string) error {
-	setting, _ := lookupEnv(environ, platformEnvVar)
-	if f := flags.Lookup(platformEnvFlag); f != nil {
-		setting = f.Value.String()
-	}
-	if on, _ := strconv.ParseBool(setting); !on {
+func fromPlatform(flags *pflag.FlagSet, onCommandLine map[string]bool, environ []string, ignored *ignoredVariables) error {
+	if !followsPlatform(flags.Lookup(platformEnvFlag), environ) {
 		return nil
 	}
+
 	followsPort := flags.Lookup(platformEnvFlag) != nil && !onCommandLine[listenFlag]
 	if port, ok := lookupEnv(environ, "PORT"); ok && followsPort {
 		if err := listenOnPort(flags, port); err != nil {
 			return err
 		}
 	}
-	url, ok := lookupEnv(environ, "DATABASE_URL")
+
+	url, ok := lookupEnv(environ, platformDatabaseVar)
 	switch {
-	case !ok, flags.Lookup(databaseURLFlag) == nil, onCommandLine[dataDirFlag]:
+	case !ok, flags.Lookup(databaseURLFlag) == nil:
 		return nil
-	case flags.Changed(databaseURLFlag), flags.Changed(databaseURLFlag + "-file"):
+	case flags.Changed(databaseURLFlag), flags.Changed(databaseURLFileFlag):
+		return nil
+	case onCommandLine[dataDirFlag]:
+		ignored.add(platformDatabaseVar, url, flags.Lookup(dataDirFlag))
 		return nil
 	case url == "":
 		return errors.New("DATABASE_URL is empty; set it to a PostgreSQL database, or remove it to store carts in --data-dir")

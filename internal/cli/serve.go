@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -28,28 +29,29 @@ func serveCommand(environ []string) *cobra.Command {
 			"Each flag also has an environment variable, such as CARTD_DATA_DIR for --data-dir. Flags override environment\nvariables.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := c.load(cmd, environ); err != nil {
+			log := commandLogger(cmd)
+			err := c.load(cmd, environ)
+			for _, v := range c.ignored {
+				log.Warn(v.WithRemedy())
+			}
+			if err != nil {
 				return err
 			}
-			return serve(cmd, c, environ)
+			return serve(cmd, c, environ, log)
 		},
 	}
 	c.addTo(cmd)
 	return cmd
 }
 
-func serve(cmd *cobra.Command, c config, environ []string) error {
-	log := commandLogger(cmd)
+func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) error {
 	hangup := make(chan os.Signal, 1) // never read: it only keeps SIGHUP, which reloads files, from killing the process
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
 	limit := memoryLimit(memlimit.FromCgroup)
 	c.fitInto(limit, cmd.Flags().Changed, log)
 	c.fitIntoMachine(memoryLimit(memlimit.FromSystem), cmd.Flags().Changed, log)
-	if c.platformEnv && c.databaseURL == "" {
-		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; "+
-			"unless that is a volume, the next deploy loses them", "data_dir", c.dataDir)
-	}
+	c.warnAboutPlatformStore(log)
 	ballast := ballastSize(c.memory, environ)
 	defer runtime.KeepAlive(allocateBallast(ballast))
 	defer c.followContainer(limit, ballast, environ)()
@@ -91,6 +93,20 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	}
 	log.Info("stopped")
 	return nil
+}
+
+// warnAboutPlatformStore warns if a node on a platform has no database, because its disk is usually temporary.
+func (c *config) warnAboutPlatformStore(log *slog.Logger) {
+	if !c.platformEnv || c.databaseURL != "" {
+		return
+	}
+
+	cause := platformDatabaseVar + " is not set"
+	if len(c.ignored) > 0 {
+		cause = "--" + dataDirFlag + " is on the command line"
+	}
+	log.Warn("--platform-env: "+cause+", so carts are stored in --data-dir; unless that is a volume, the next deploy loses them",
+		"data_dir", c.dataDir)
 }
 
 // clusterAttrs returns log attributes with the node's region, zone, start id and peer addresses, or nil for a

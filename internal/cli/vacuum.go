@@ -27,6 +27,7 @@ func vacuumCommand(environ []string) *cobra.Command {
 			if dir == "" {
 				return usageError{errNoDataDir}
 			}
+			warnOfDatabase(cmd.ErrOrStderr(), environ)
 			return vacuum(cmd, dir)
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"cartd/internal/base/loopback"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
+	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
 
@@ -31,6 +32,8 @@ type Config struct {
 	DatabaseURL     string // may contain a password; never print or log it
 	DatabaseURLFile string // file that DatabaseURL was read from, if any
 	FsyncElsewhere  bool   // accept a PostgreSQL server that runs with fsync=off
+
+	IgnoredVariables []status.IgnoredVariable // only reported in the status
 
 	Durability  store.Durability // for requests without a Cart-Durability header
 	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
@@ -215,6 +218,12 @@ func applyHook[T any](f func(T) T, v T) T {
 	return f(v)
 }
 
+// Advice to add a database or a data directory names both forms, because either flag overrides the other's variable.
+const (
+	adviseDatabase = "use CARTD_DATABASE_URL, or --database-url if --data-dir is on the command line"
+	adviseDataDir  = "use CARTD_DATA_DIR, or --data-dir if --database-url is on the command line"
+)
+
 // warnAboutConfig logs settings that are valid but risky, or probably unintended.
 func (n *Node) warnAboutConfig() {
 	c := n.config
@@ -234,7 +243,7 @@ func (n *Node) warnAboutConfig() {
 	}
 	if c.DatabaseURL == "" {
 		n.log.Warn("this node stores carts in a local file, which can be lost with it, so writes fail unless enough peers hold them; "+
-			"set --database-url to give the region a shared store",
+			"to give the region a shared store, "+adviseDatabase,
 			"needed", c.Cluster.Tolerate)
 	}
 	if !n.hasCheckout() {

@@ -43,7 +43,7 @@ func (n *Node) loadCatalog(c reload.CatalogSource) (*reload.Watch, error) {
 		if n.config.usesDataDir() {
 			return reload.CatalogWithFallback(c, n.config.DataDir, &n.catalog, n.log)
 		}
-		n.log.Warn("--products-fallback has no effect, because the node has no directory for its copy; set --data-dir")
+		n.log.Warn("--products-fallback has no effect, because the node has no directory for its copy; " + adviseDataDir)
 	}
 	return reload.Catalog(c, &n.catalog, n.log)
 }

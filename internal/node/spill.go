@@ -124,7 +124,7 @@ func (n *Node) writeSpill() (path string, err error) {
 	}
 	err = errors.Join(errs...)
 	n.log.Error("cannot write unsaved writes to a spill file; they may be lost unless the database or peers receive them; "+
-		"check free space and permissions in --data-dir and TMPDIR", "error", err)
+		"check free space and permissions in the data directory and TMPDIR", "error", err)
 	return "", err
 }
 

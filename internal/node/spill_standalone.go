@@ -66,7 +66,7 @@ func (n *Node) protectRetained(ctx context.Context) error {
 		return nil
 	}
 	if !n.config.HasDataDir || len(n.spillPrefixes()) == 0 {
-		n.log.Warn("dropping retained writes while the database is down; a failover may lose them; set --data-dir to keep them")
+		n.log.Warn("dropping retained writes while the database is down; a failover may lose them; to keep them, " + adviseDataDir)
 		return nil
 	}
 	if path, _ := n.writeSpill(); path != "" { // writeSpill logs any error

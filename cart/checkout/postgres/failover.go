@@ -115,7 +115,7 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 func (w *watched) saveRetained(last *state) {
 	if !w.opts.savesRetained() {
 		if n := w.retained.Len(); n > 0 && last.err != nil {
-			w.opts.Logger.Error("dropping retained sales while the ledger is unavailable, because the node has no --data-dir; "+
+			w.opts.Logger.Error("dropping retained sales while the ledger is unavailable, because the node has no data directory; "+
 				"if the ledger loses them and no other node runs, reconcile the latest orders", "changes", n)
 		}
 		return
