@@ -3,11 +3,15 @@
 package upgrade
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"cartd/api"
+	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
@@ -46,6 +50,31 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 				return a.Status == http.StatusOK && harness.Decode[api.Checkout](t, a).State == api.CheckoutStateCompleted
 			})
 			s.awaitErased(deleted, api.CheckoutStateOpen)
+		}
+	})
+}
+
+// TestUpgradeRollbackProductsFallback checks that this build and a release start with the products that the other accepted last.
+func TestUpgradeRollbackProductsFallback(t *testing.T) {
+	forReleasesSince(t, released.Seventh, func(t *testing.T, release released.Release) {
+		products := filetest.New(t, "")
+		d := &standalone{t: t, args: harness.NewMerchant(t).Args("--data-dir", t.TempDir(), "--products", products, "--products-fallback")}
+		for _, step := range []struct {
+			writer, reader string
+			euros          int
+		}{
+			{release.Program(t), currentProgram(t), 12},
+			{currentProgram(t), release.Program(t), 15},
+		} {
+			harness.NoError(t, os.WriteFile(products, fmt.Appendf(nil, "sku,price,currency\nMUG,%d.00,EUR\n", step.euros), 0o600))
+			d.run(step.writer)
+			harness.NoError(t, os.WriteFile(products, []byte("<html>Service unavailable</html>\n"), 0o600))
+			n := d.run(step.reader)[0]
+
+			added := n.Operate(n.Guest("EUR"), "add", "MUG", 1)
+			if want := fmt.Sprintf(`"amount":%d00`, step.euros); !strings.Contains(string(added.Body), want) {
+				t.Errorf("got the cart %s, want %s", added.Body, want)
+			}
 		}
 	})
 }

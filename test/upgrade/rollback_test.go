@@ -41,7 +41,7 @@ func TestUpgradeRollbackPaymentsAndAgents(t *testing.T) {
 	forReleasesSince(t, released.Sixth, func(t *testing.T, release released.Release) {
 		b := startBank(t)
 		args := append(agentArgs(t), "--payment-url", b.url)
-		testRollback(t, release, slices.Concat(agentStories, b.stories()), args...)
+		testRollback(t, release, slices.Concat(agentStories, b.storiesOf(release)), args...)
 	})
 }
 

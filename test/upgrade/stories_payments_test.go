@@ -11,12 +11,17 @@ import (
 	"testing"
 
 	"cartd/api"
+	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
 
-// stories returns the stories that need b as the nodes' --payment-url. The last one waits for a scheduled check.
-func (b *bank) stories() []story {
-	return []story{b.guestReturnsFromTheBank, b.paymentIsReplaced, b.refundStaysOwed, b.guestNeverReturns}
+// storiesOf returns a release's stories that need b as the nodes' --payment-url. The last one waits for a scheduled check.
+func (b *bank) storiesOf(release released.Release) []story {
+	sinceSixth := []story{b.guestReturnsFromTheBank, b.paymentIsReplaced, b.refundStaysOwed, b.guestNeverReturns}
+	if release == released.Sixth {
+		return sinceSixth
+	}
+	return append([]story{b.debitSucceeds, b.debitIsDeclined, b.refundStaysATask}, sinceSixth...)
 }
 
 // guestReturnsFromTheBank checks that the next release continues an open payment instead of creating another.
@@ -54,24 +59,36 @@ func (b *bank) paymentIsReplaced(s *shop) func() {
 
 // refundStaysOwed has a canceled payment take money after another has bought the order. The next release must finish its refund.
 func (b *bank) refundStaysOwed(s *shop) func() {
+	p := b.payTwice(s)
+	return func() { b.finishRefund(s, p) }
+}
+
+// payTwice returns a purchase that its second payment has bought. The refund of its first payment is processing.
+func (b *bank) payTwice(s *shop) purchase {
+	s.t.Helper()
 	p := s.open(s.node().Guest("EUR"), s.BackEnd)
 	s.pay(p, "card", 1)
 	s.pay(p, "transfer", 2)
 	b.charge(p, 2)
 	s.settle(p)
+
 	b.charge(p, 1)
 	harness.Await(s.t, "the bank is asked for a refund", func() bool {
 		s.settle(p)
 		return b.payment(p, 1).refundRequested
 	})
-	return func() {
-		b.allowRefund(p, 1)
-		harness.Await(s.t, "the first payment is refunded", func() bool {
-			s.settle(p)
-			return b.payment(p, 1).state == "failed"
-		})
-		b.wantSold(s, p, 2)
-	}
+	return p
+}
+
+// finishRefund lets the refund that payTwice began succeed.
+func (b *bank) finishRefund(s *shop, p purchase) {
+	s.t.Helper()
+	b.allowRefund(p, 1)
+	harness.Await(s.t, "the first payment is refunded", func() bool {
+		s.settle(p)
+		return b.payment(p, 1).state == "failed"
+	})
+	b.wantSold(s, p, 2)
 }
 
 // guestNeverReturns checks that the next release finds the payment's watch, and completes the order without a request.
@@ -195,10 +212,12 @@ func (b *bank) payment(p purchase, attempt int) bankPayment {
 }
 
 // charge has a payment take the guest's money, even if it was canceled.
-func (b *bank) charge(p purchase, attempt int) {
+func (b *bank) charge(p purchase, attempt int) { b.setState(p, attempt, "paid") }
+
+func (b *bank) setState(p purchase, attempt int, state string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.payments[bankReference(p.id, attempt)].state = "paid"
+	b.payments[bankReference(p.id, attempt)].state = state
 }
 
 func (b *bank) allowRefund(p purchase, attempt int) {
