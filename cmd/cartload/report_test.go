@@ -47,3 +47,19 @@ func TestReport(t *testing.T) {
 		t.Errorf("exit code %d for a file that cannot be written", code)
 	}
 }
+
+// A result of version 0.7.0 does not say that its unequal carts were never compared with the history.
+func TestReportOfAnOlderVerification(t *testing.T) {
+	path := writeResult(t, 1, 2, 10, func(r *result.Result) {
+		r.Verification = &result.Verification{Carts: 12, Unequal: 12, Lag: new(result.Convergence)}
+	})
+	page, err := renderFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`lost +- +not checked`, `carts that differ +12 `, `convergence lag +- +not measured`} {
+		if !regexp.MustCompile(want).Match(page) {
+			t.Errorf("no %q in %s", want, page)
+		}
+	}
+}

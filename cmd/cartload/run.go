@@ -62,7 +62,7 @@ With --against, the load alternates between two sets of servers, and the results
 targets are the old side and --against is the new side.
 
 Exit codes: 0 the run finished, even if requests failed; 1 it did not finish, or has too little data for a --fail-if; 2 usage
-error; 3 an --assert does not hold, a --fail-if is met, or --verify found a violation.`,
+error; 3 an --assert does not hold, a --fail-if is met, or --verify found a violation or an unreachable target.`,
 		Example: `  cartload run --rate 1k --duration 1m
   cartload run --stages 0:2k:30s,2k:2k:1m --arrivals poisson --mix browse=9,add=1
   cartload run --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080 --weights eu=3,us=1 --shoppers roaming

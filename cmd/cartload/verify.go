@@ -40,10 +40,11 @@ writes. At the end, all targets must converge within --converge, and each cart m
 With several targets, it also reports the convergence lag: the time from a write's acknowledgement, and from its sending, until
 the write appears in the cart's event stream at another target. That target is in another region if there are several.
 
-Servers may be killed, restarted or partitioned during the run, as long as all are reachable at the end.
+Servers may be killed, restarted or partitioned during the run. A target that does not respond within --converge at the end is
+reported as unreachable, and fails the verification. The other targets are still compared with each other and with the history.
 
 Exit codes: 0 every acknowledged write is present exactly once; 1 the verification did not finish; 2 usage error; 3 it found a
-violation, or an --assert does not hold.`,
+violation, a target is unreachable at the end, or an --assert does not hold.`,
 		Example: `  cartload verify --duration 1m --target http://10.0.0.7:8080 --target http://10.0.0.8:8080 --follow-ready
   cartload verify --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080`,
 		Args: targetArgs,

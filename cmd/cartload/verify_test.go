@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"cartd/cart/sqlite"
 	"cartd/internal/cartload/result"
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/fakecart"
 )
 
 // startCartd serves the real cart API, wrapped by the middleware spoil, and returns the base URL.
@@ -164,6 +166,20 @@ func TestVerifyWritesHistory(t *testing.T) {
 	}
 	if types["ok"] != v.Acknowledged+v.Carts || types["invoke"] < types["ok"] {
 		t.Errorf("%v for %d writes to %d carts", types, v.Acknowledged, v.Carts)
+	}
+}
+
+func TestVerifyNamesAnUnreachableTarget(t *testing.T) {
+	url := serve(t, new(fakecart.Server))
+	dead := serve(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+
+	code, v, printed := runVerify(t, url, dead, "--follow-ready", "--writes", "10", "--carts", "2", "--converge", "200ms")
+	if code != exitWrong || !strings.Contains(printed, dead+" is unreachable") || strings.Contains(printed, "did not converge") {
+		t.Errorf("exit code %d: %s", code, printed)
+	}
+	isDead := func(u result.Unreachable) bool { return u.Target == dead && u.Carts == 2 }
+	if !slices.ContainsFunc(v.Unreachable, isDead) || v.Unequal != 2 || v.Diverged != 0 {
+		t.Errorf("got %+v", v)
 	}
 }
 

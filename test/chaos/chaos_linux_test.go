@@ -203,8 +203,7 @@ func runNemesis(c *cluster, n nemesis) row {
 func checkGuarantees(t *testing.T, n nemesis, result row) {
 	t.Helper()
 	if v := result.verdict; !v.OK() {
-		t.Errorf("audit failed: %d lost, %d resurfaced, %d doubled, %d session violations, %d wrong, %d unequal",
-			v.Lost, v.Resurfaced, v.Doubled, v.Sessions, v.Wrong, v.Unequal)
+		t.Errorf("audit failed: %v", v)
 	}
 	for _, finding := range result.verdict.Findings {
 		t.Log(finding)

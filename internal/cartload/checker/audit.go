@@ -1,20 +1,15 @@
 package checker
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"cartd/api"
-	"cartd/internal/base/retry"
 )
 
 // Verdict counts the violations that an audit found. A write that changed several lines counts once per line.
@@ -25,12 +20,24 @@ type Verdict struct {
 	AtRiskLost int           // missing writes that [Run.AtRisk] had declared at risk; not a violation
 	Sessions   int           // responses older than their client's earlier reads or writes
 	Wrong      int           // impossible responses, and operations that no node accepted in time
-	Unequal    int           // carts that still differed between nodes when the context ended
+	Unequal    int           // carts not known to be equal on all nodes: they diverged, or a node did not respond
 	Converged  time.Duration // time from the start of the audit until all nodes agreed or the context ended
 	Last       string        // the nodes' responses for the last cart that still differed
 	Findings   []string      // one sentence per violation, at most 50
 
 	MissingUnits, ExtraUnits int64 // lower bounds on the units of the lost and the doubled writes
+
+	Diverged    int           // the Unequal carts that differed between the nodes that responded
+	Unchecked   int           // carts not compared with the history, because they diverged or no node responded
+	Uncompared  int           // carts for which fewer than two nodes responded
+	Unreachable []Unreachable // nodes that did not respond; the affected carts count as Unequal
+}
+
+// Unreachable describes a node from which an audit could not read all carts.
+type Unreachable struct {
+	Node   string // the node's name
+	Reason string // such as "connection refused", "timeout" or the problem type of a 503
+	Carts  int    // number of carts that the node did not return
 }
 
 // OK reports whether the audit found no violation.
@@ -40,8 +47,15 @@ func (v Verdict) OK() bool {
 
 // String summarizes the verdict in one line.
 func (v Verdict) String() string {
-	return fmt.Sprintf("%d lost, %d resurfaced, %d doubled, %d lost at risk, %d session violations, %d wrong, %d carts unequal; converged within %v",
-		v.Lost, v.Resurfaced, v.Doubled, v.AtRiskLost, v.Sessions, v.Wrong, v.Unequal, v.Converged.Round(time.Millisecond))
+	text := fmt.Sprintf("%d lost, %d resurfaced, %d doubled, %d lost at risk", v.Lost, v.Resurfaced, v.Doubled, v.AtRiskLost)
+	if v.Unchecked > 0 {
+		text += fmt.Sprintf(" (%d carts were not checked)", v.Unchecked)
+	}
+	text += fmt.Sprintf(", %d session violations, %d wrong, %d carts differ", v.Sessions, v.Wrong, v.Diverged)
+	for _, u := range v.Unreachable {
+		text += fmt.Sprintf(", %s is unreachable", u.Node)
+	}
+	return fmt.Sprintf("%s; the audit took %v", text, v.Converged.Round(time.Millisecond))
 }
 
 func (v *Verdict) addFinding(format string, args ...any) {
@@ -51,47 +65,30 @@ func (v *Verdict) addFinding(format string, args ...any) {
 }
 
 // Audit reads every cart from every node until all nodes return the same ETag and body, or until ctx ends. It then
-// compares each cart that converged with the history. Audit first waits for the clients to finish, and stops the run
-// before it returns.
+// compares each cart with the history, if the nodes that responded agree on it. A node that did not respond fails the
+// audit. Audit first waits for the clients to finish, and stops the run before it returns.
 func (r *Run) Audit(ctx context.Context) Verdict {
 	r.Finish()
 	defer r.Stop()
-	began := time.Now()
+
 	r.mu.Lock()
 	v := Verdict{Sessions: int(r.totals.Sessions), Wrong: int(r.totals.Wrong)}
 	risks := slices.Clone(r.risks)
-	inspections := make([]*inspection, len(r.all))
-	for i, c := range r.all {
-		inspections[i] = &inspection{cart: c}
-	}
+	carts := slices.Clone(r.all)
 	r.mu.Unlock()
 
-	for pending := inspections; len(pending) > 0 && ctx.Err() == nil; {
-		r.inspect(ctx, pending)
-		pending = slices.DeleteFunc(slices.Clone(pending), (*inspection).equal)
-		if len(pending) > 0 {
-			v.Last = r.differences(pending[0])
-			retry.Sleep(ctx, pollInterval/4)
-		}
+	back := r.readBack(ctx, carts)
+	v.Converged = back.took
+	v.Last = back.lastDifference
+	v.Unreachable = back.unreachable()
+	for _, u := range v.Unreachable {
+		v.addFinding("%s is unreachable (%s): %d of %d carts were not checked there", u.Node, u.Reason, u.Carts, len(carts))
 	}
-	v.Converged = time.Since(began)
-	for _, i := range inspections {
-		switch {
-		case i.equal():
-			i.cart.compare(i.shown[0].cart.LineItems, risks, &v)
-		case i.gone():
-			if risks.fate(i.cart.created) == applied {
-				v.Lost++
-				v.addFinding("cart %s: missing on all nodes", i.cart.id)
-			} else {
-				v.AtRiskLost++
-			}
-			i.cart.compare(nil, risks, &v)
-		default:
-			v.Unequal++
-			v.addFinding("cart %s differs between nodes: %s", i.cart.id, r.differences(i))
-		}
+
+	for _, i := range back.inspections {
+		r.judgeCart(i, risks, &v)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.violations {
@@ -100,54 +97,37 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 	return v
 }
 
-// inspection holds each node's latest response for one cart.
-type inspection struct {
-	cart  *cart
-	shown []response // indexed by node; nil before the first round
-}
-
-// inspect reads the given carts from every node, a few carts at a time. If ctx interrupts a round, the cart keeps the
-// responses of its previous round.
-func (r *Run) inspect(ctx context.Context, all []*inspection) {
-	var working sync.WaitGroup
-	slots := make(chan struct{}, auditors)
-	for _, i := range all {
-		slots <- struct{}{}
-		working.Go(func() {
-			defer func() { <-slots }()
-			var shown []response
-			for node := range r.options.Nodes {
-				shown = append(shown, r.send(ctx, request{
-					kind: "read", method: http.MethodGet, path: i.cart.path(), cart: i.cart, number: i.cart.number,
-				}, -1, node))
-			}
-			if ctx.Err() == nil || i.shown == nil {
-				i.shown = shown
-			}
-		})
+// judgeCart compares the nodes' responses for one cart with each other and with the history, and adds the result to v.
+func (r *Run) judgeCart(i *inspection, risks risks, v *Verdict) {
+	views := i.views()
+	if len(views) < 2 {
+		v.Uncompared++
 	}
-	working.Wait()
-}
 
-// equal reports whether all nodes returned the cart with the same ETag and body.
-func (i *inspection) equal() bool {
-	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool {
-		return a.Outcome != OK || a.etag != i.shown[0].etag || !bytes.Equal(a.body, i.shown[0].body)
-	})
-}
-
-// gone reports whether every node responded with cart-not-found.
-func (i *inspection) gone() bool {
-	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool { return a.Problem != cartNotFound })
-}
-
-// differences formats each node's response for a cart, with up to 1,000 bytes of each body.
-func (r *Run) differences(i *inspection) string {
-	var s strings.Builder
-	for node, a := range i.shown {
-		fmt.Fprintf(&s, "%s: %s %s %.1000s; ", r.options.Nodes[node].Name, a.Problem, a.etag, a.body)
+	switch {
+	case len(views) == 0:
+		v.Unchecked++
+	case allEqual(views):
+		i.cart.compare(views[0].cart.LineItems, risks, v)
+	case allMissing(views):
+		if risks.fate(i.cart.created) == applied {
+			v.Lost++
+			v.addFinding("cart %s: missing on all nodes that responded", i.cart.id)
+		} else {
+			v.AtRiskLost++
+		}
+		i.cart.compare(nil, risks, v)
+	default:
+		v.Diverged++
+		v.Unequal++
+		v.Unchecked++
+		v.addFinding("cart %s differs between nodes: %s", i.cart.id, r.describe(views))
+		return
 	}
-	return s.String()
+
+	if len(views) < len(r.options.Nodes) {
+		v.Unequal++
+	}
 }
 
 // compare checks the cart's final lines against its history and adds any violations to v.

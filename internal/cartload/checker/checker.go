@@ -31,7 +31,7 @@ const (
 	ownedCartEvery = 6
 	// maxFindings limits the number of violations that are described in words.
 	maxFindings = 50
-	// auditors is the number of carts that an audit reads concurrently.
+	// auditors is the number of carts that an audit reads concurrently from each node.
 	auditors = 4
 )
 

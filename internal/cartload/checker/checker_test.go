@@ -649,8 +649,12 @@ func TestRefusedConnection(t *testing.T) {
 	if got := r.Totals(); refused.Load() == 0 || got.Retries[cartclient.ConnectionRefused] != refused.Load() || got.Unknown != 0 {
 		t.Errorf("%d connections were refused, but the totals are %v", refused.Load(), got)
 	}
-	if v := auditWithin(t, r, 500*time.Millisecond); v.Unequal != o.Carts || v.Lost+v.Wrong+v.Sessions != 0 {
+	v := auditWithin(t, r, 500*time.Millisecond)
+	if v.OK() || v.Unequal != o.Carts || v.Diverged+v.Lost+v.Wrong+v.Sessions != 0 {
 		t.Errorf("one node is down: %v", v)
+	}
+	if !strings.Contains(strings.Join(v.Findings, "\n"), "node-1 is unreachable") {
+		t.Errorf("the findings do not name the node that is down: %q", v.Findings)
 	}
 }
 

@@ -38,4 +38,7 @@
 // outcome may be present or absent, independently of the others, unless a client has seen it: readers see only durable
 // states. If several explanations fit, the verdict counts the one with the fewest writes. Writes covered by
 // [Run.AtRisk] are treated as having an unknown outcome, unless a client saw them outside the risk window.
+//
+// A node that does not respond by the end of the audit fails it, and is listed in [Verdict.Unreachable]. The other nodes
+// are still compared with each other and with the history.
 package checker

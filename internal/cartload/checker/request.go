@@ -34,6 +34,7 @@ type request struct {
 // response is the classified result of one attempt.
 type response struct {
 	Attempt
+	status         int      // 0 without a complete response
 	mayHaveApplied bool     // the attempt failed, but may have changed the cart
 	lineMissing    bool     // the line to remove was not found, which completes the operation
 	cart           api.Cart // set if the outcome is OK, unless lineMissing
@@ -104,6 +105,7 @@ func (a *response) wrong(format string, args ...any) {
 // classify sets the outcome of an attempt that got a complete response.
 func (a *response) classify(q request, resp cartclient.Response) {
 	status, h := resp.Status, resp.Header
+	a.status = status
 	want := http.StatusOK
 	if q.kind == "create" {
 		want = http.StatusCreated
@@ -116,7 +118,7 @@ func (a *response) classify(q request, resp cartclient.Response) {
 		a.decode(q)
 		return
 	}
-	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && resp.IsHTML() {
+	if isGatewayError(status) && resp.IsHTML() {
 		a.Outcome = Unknown
 		a.mayHaveApplied = true
 		a.Problem = noNode
@@ -142,6 +144,11 @@ func (a *response) classify(q request, resp cartclient.Response) {
 	default:
 		a.wrong("%d %.200s", status, a.body)
 	}
+}
+
+// isGatewayError reports whether status is one that a proxy sends if it cannot reach a node.
+func isGatewayError(status int) bool {
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
 }
 
 // Problem types that clients handle specially.

@@ -88,8 +88,11 @@ func (r *Result) check() error {
 	return nil
 }
 
-// upgrade derives the fields that version 0.1.0 did not write.
+// upgrade derives the fields that older versions did not write.
 func (r *Result) upgrade() {
+	if r.Verification != nil {
+		r.Verification.upgrade()
+	}
 	if r.All.Histogram == "" {
 		all := driver.NewHistogram()
 		for _, s := range r.Timeline {

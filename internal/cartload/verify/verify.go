@@ -130,6 +130,10 @@ func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
 		Lost: v.Lost, Resurfaced: v.Resurfaced, Doubled: v.Doubled, Sessions: v.Sessions, Wrong: v.Wrong, Unequal: v.Unequal,
 		Converged: v.Converged.Seconds(), Findings: result.First(v.Findings), AllFindings: len(v.Findings),
 		MissingUnits: v.MissingUnits, ExtraUnits: v.ExtraUnits,
+		Diverged: v.Diverged, Unchecked: v.Unchecked, Uncompared: v.Uncompared, Unreachable: []result.Unreachable{},
+	}
+	for _, u := range v.Unreachable {
+		z.Unreachable = append(z.Unreachable, result.Unreachable{Target: u.Node, Reason: u.Reason, Carts: u.Carts})
 	}
 	if w.Lags != nil {
 		z.Lag = w.Lags.Sum()

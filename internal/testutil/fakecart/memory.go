@@ -2,6 +2,7 @@ package fakecart
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -14,6 +15,23 @@ import (
 // InMemory serves over in-memory connections until the test ends, so that the test can run on synctest's fake clock.
 func (s *Server) InMemory(tb testing.TB) endpoint.Servers {
 	return endpoint.Servers{Regions: []endpoint.Region{{Targets: []string{"http://faulty"}}}, Dial: servePipes(tb, s).dial}
+}
+
+// InMemoryTargets is like [Server.InMemory] with one target for each handler. The targets are http://node-0,
+// http://node-1 and so on.
+func InMemoryTargets(tb testing.TB, handlers ...http.Handler) endpoint.Servers {
+	var region endpoint.Region
+	listeners := make(map[string]*pipeListener)
+	for i, h := range handlers {
+		host := fmt.Sprint("node-", i)
+		region.Targets = append(region.Targets, "http://"+host)
+		listeners[host+":80"] = servePipes(tb, h)
+	}
+
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return listeners[addr].dial(ctx, network, addr)
+	}
+	return endpoint.Servers{Regions: []endpoint.Region{region}, Dial: dial}
 }
 
 // servePipes serves HTTP/1.1 and HTTP/2 on a new pipeListener until the test ends.
