@@ -234,6 +234,9 @@ func TestUnresponsiveTargetStopsTheRun(t *testing.T) {
 	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, "no target responds") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
+	if !strings.Contains(printed, "not checked: no cart was read back") {
+		t.Errorf("the mismatches appear to have been checked: %s", printed)
+	}
 	// One dead target out of two does not stop the run.
 	code, rep, printed = replayFile(t.Context(), t, oneInvoice, "--target", dead.URL, "--target", url, "--concurrency", "1", "--retry-for", "300ms")
 	if rep.Operations != 5 {

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 		var recoverable bool
 		outcome, recoverable = outcomeOf(result.Browse, err)
 		if !recoverable {
-			r.stop(err)
+			r.stop(fmt.Errorf("cannot read the carts back from %s: %w", target, err))
 			return outcome
 		}
 		wrong = []string{err.Error()} // an unreadable cart counts as a mismatch

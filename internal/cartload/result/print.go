@@ -28,7 +28,8 @@ func (r *Result) Print(w io.Writer) error {
 	}
 	if r.Replay != nil {
 		b.WriteString("\nreplayed\n")
-		r.Replay.write(&b)
+		stopped := r.Stopped != ""
+		r.Replay.write(&b, stopped)
 	}
 	_, err := b.WriteTo(w)
 	return err

@@ -85,7 +85,8 @@ func (rep *Replay) Broken() string {
 	return strings.Join(parts, ", ")
 }
 
-func (rep *Replay) write(b *bytes.Buffer) {
+// write writes the replay as text. stopped reports whether the replay ended early.
+func (rep *Replay) write(b *bytes.Buffer, stopped bool) {
 	var t display.Table
 	of := func(n int64, all int) string { return display.Thousands(n) + " of " + display.Thousands(int64(all)) }
 
@@ -111,12 +112,30 @@ func (rep *Replay) write(b *bytes.Buffer) {
 		t.Add("late in other regions", display.Thousands(int64(rep.Late)),
 			fmt.Sprintf("reads, until %.2f s after the last response", rep.LateSeconds))
 	}
-	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms",
-		display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
+	t.Add(rep.mismatchRow(stopped)...)
 	b.WriteString(t.Left())
 	printFirst(b, "rejected or not acknowledged", rep.FirstFailures, rep.Failures)
 	printFirst(b, "mismatches", rep.FirstMismatches, rep.Mismatches)
 	printAdvice(b, fmt.Sprint(rep.Retries, rep.FirstFailures))
+}
+
+// mismatchRow returns the row of the mismatches. It shows 0 only if all carts were read back.
+func (rep *Replay) mismatchRow(stopped bool) []string {
+	count := display.Thousands(int64(rep.Mismatches))
+	incomplete := stopped || rep.CartsReadBack == 0
+	if incomplete && rep.Mismatches == 0 {
+		count = noCount
+	}
+
+	read := display.Thousands(rep.CartsReadBack)
+	note := fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms", read, rep.Reading.P50, rep.Reading.P99)
+	switch {
+	case rep.CartsReadBack == 0:
+		note = "not checked: no cart was read back"
+	case stopped:
+		note = fmt.Sprintf("not fully checked: the replay stopped after %s carts were read back", read)
+	}
+	return []string{"mismatches", count, note}
 }
 
 func givenUp(n int64) string {
