@@ -114,7 +114,7 @@ func firstNew(paths []string) int {
 func printComparison(rounds result.Rounds, thresholds []compare.Threshold, w io.Writer) error {
 	c, err := compare.Runs(rounds.Runs, rounds.Against, thresholds)
 	if err == nil {
-		_, err = fmt.Fprint(w, c)
+		_, err = fmt.Fprint(w, c, result.RateNote(slices.Concat(rounds.Runs, rounds.Against)...))
 	}
 	if err != nil {
 		return &exit{exitFailed, err}

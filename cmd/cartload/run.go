@@ -312,6 +312,8 @@ func (p *plan) finishRounds(results result.Rounds, ended error, stdout io.Writer
 		fmt.Fprintln(stdout)
 		nameSides(stdout, p.server.targets, p.against)
 		compared = printComparison(results, p.thresholds, stdout)
+	} else {
+		fmt.Fprint(stdout, result.RateNote(results.Runs...))
 	}
 	if ended != nil {
 		return &exit{exitFailed, ended}

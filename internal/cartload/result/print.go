@@ -19,6 +19,9 @@ func (r *Result) Print(w io.Writer) error {
 		fmt.Fprintf(&b, "stopped early: %s\n", r.Stopped)
 	}
 	r.printTotals(&b)
+	if note := RateNote(r); note != "" {
+		b.WriteString("\n" + note)
+	}
 	fmt.Fprintln(&b, "\nlatency in ms, "+r.Since())
 	printLatencies(&b, slices.DeleteFunc(r.rows(), r.isRedundant), r.Failed() > 0)
 	printAdvice(&b, display.Breakdown(r.Problems))
