@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func reportCommand() *cobra.Command {
 latency by percentile, the convergence lag if it was measured, the result tables and the setup. For a file written with
 --rounds, it shows every round. For cartload launch, it shows the sales over time and each step. The page is self-contained.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, files []string) error {
+		RunE: func(cmd *cobra.Command, files []string) error {
 			page, err := renderFile(files[0])
 			if err == nil {
 				if output == "" {
@@ -32,6 +33,7 @@ latency by percentile, the convergence lag if it was measured, the result tables
 			if err != nil {
 				return &exit{exitFailed, err}
 			}
+			fmt.Fprintln(cmd.ErrOrStderr(), "wrote", output) // not to stdout, which may be the report itself
 			return nil
 		},
 	}

@@ -15,11 +15,15 @@ func TestReport(t *testing.T) {
 		r.Targets = []string{`http://a/"><script>`}
 		r.Timeline[3] = result.Second{Until: 4, Took: 1, Failed: 100, Histogram: r.Timeline[3].Histogram} // a second in which every request failed
 	})
-	var out bytes.Buffer
-	if code := run(t.Context(), []string{"report", path}, &out, &out); code != exitOK || out.Len() > 0 {
-		t.Fatalf("exit code %d: %s", code, &out)
+	var out, stderr bytes.Buffer
+	if code := run(t.Context(), []string{"report", path}, &out, &stderr); code != exitOK || out.Len() > 0 {
+		t.Fatalf("exit code %d: %s%s", code, &out, &stderr)
 	}
-	content, err := os.ReadFile(strings.TrimSuffix(path, ".json") + ".html")
+	written := strings.TrimSuffix(path, ".json") + ".html"
+	if got, want := stderr.String(), "wrote "+written+"\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	content, err := os.ReadFile(written)
 	if err != nil {
 		t.Fatal(err)
 	}
