@@ -1,7 +1,7 @@
 // Command cartload load-tests cartd and verifies that it keeps every write.
 //
-// This package holds only the command line: one file per command, and flags*.go for shared flags. The packages in
-// internal/cartload do the work; its doc.go gives an overview.
+// This package holds only the command line: one file per command, flags*.go for shared flags, and help.go for their
+// groups. The packages in internal/cartload do the work; its doc.go gives an overview.
 package main
 
 import (
@@ -54,9 +54,6 @@ func main() {
 	os.Exit(code)
 }
 
-// helpWidth is the column at which flag help wraps.
-const helpWidth = 120
-
 // run executes the command line args and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := &cobra.Command{
@@ -85,6 +82,7 @@ Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in C
 	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), launchCommand(), compareCommand(),
 		mergeCommand(), reportCommand(), calibrateCommand(), idleCommand())
 	program.AddCommands(root, root.Args)
+	groupFlags(root)
 	for _, cmd := range root.Commands() {
 		cmd.Flags().VisitAll(acceptUnits)
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"cartd/internal/base/program"
-	"cartd/internal/cli"
 )
 
 // command is a runnable command, as opposed to a group of subcommands.
@@ -29,7 +28,7 @@ const (
 
 // serveReference returns the section on cartd serve, with one table for each group of flags. It fails unless the groups
 // list every flag exactly once.
-func serveReference(root program.Outline, groups []cli.FlagGroup) (string, error) {
+func serveReference(root program.Outline, groups []program.FlagGroup) (string, error) {
 	all := commands("", root)
 	serve := slices.IndexFunc(all, isServe)
 	if serve < 0 {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"cartd/internal/base/program"
-	"cartd/internal/cli"
 )
 
 func TestReference(t *testing.T) {
@@ -18,7 +17,7 @@ func TestReference(t *testing.T) {
 		{Use: "serve", Short: "Run a node", Flags: flags},
 		{Use: "token ID", Short: "Print a token", Commands: []program.Outline{{Use: "check", Short: "Check a token"}}},
 	}}
-	groups := []cli.FlagGroup{{Title: "First", Flags: []string{"seed"}}, {Title: "Second", Flags: []string{"header"}}}
+	groups := []program.FlagGroup{{Title: "First", Flags: []string{"seed"}}, {Title: "Second", Flags: []string{"header"}}}
 	serve, err := serveReference(root, groups)
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +63,7 @@ Check a token.
 	if got != want {
 		t.Errorf("got:%s\nwant:%s", got, want)
 	}
-	for name, bad := range map[string][]cli.FlagGroup{"flag without a group": groups[:1], "flag in two groups": {groups[0], groups[1], groups[0]}} {
+	for name, bad := range map[string][]program.FlagGroup{"flag without a group": groups[:1], "flag in two groups": {groups[0], groups[1], groups[0]}} {
 		if _, err := serveReference(root, bad); err == nil {
 			t.Errorf("%s: got no error", name)
 		}
