@@ -242,6 +242,9 @@ func TestUnresponsiveTargetStopsTheRun(t *testing.T) {
 	if rep.Operations != 5 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
+	if !strings.Contains(printed, "cannot read the carts back from "+dead.URL) {
+		t.Errorf("the dead target is not named: %s", printed)
+	}
 }
 
 func TestEveryTargetIsReadBack(t *testing.T) {
