@@ -15,11 +15,15 @@ func TestReport(t *testing.T) {
 		r.Targets = []string{`http://a/"><script>`}
 		r.Timeline[3] = result.Second{Until: 4, Took: 1, Failed: 100, Histogram: r.Timeline[3].Histogram} // a second in which every request failed
 	})
-	var out bytes.Buffer
-	if code := run(t.Context(), []string{"report", path}, &out, &out); code != exitOK || out.Len() > 0 {
-		t.Fatalf("exit code %d: %s", code, &out)
+	var out, stderr bytes.Buffer
+	if code := run(t.Context(), []string{"report", path}, &out, &stderr); code != exitOK || out.Len() > 0 {
+		t.Fatalf("exit code %d: %s%s", code, &out, &stderr)
 	}
-	content, err := os.ReadFile(strings.TrimSuffix(path, ".json") + ".html")
+	written := strings.TrimSuffix(path, ".json") + ".html"
+	if got, want := stderr.String(), "wrote "+written+"\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	content, err := os.ReadFile(written)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,5 +49,21 @@ func TestReport(t *testing.T) {
 	}
 	if code := run(t.Context(), []string{"report", "-o", t.TempDir(), path}, &out, &out); code != exitFailed {
 		t.Errorf("exit code %d for a file that cannot be written", code)
+	}
+}
+
+// A result of version 0.7.0 does not say that its unequal carts were never compared with the history.
+func TestReportOfAnOlderVerification(t *testing.T) {
+	path := writeResult(t, 1, 2, 10, func(r *result.Result) {
+		r.Verification = &result.Verification{Carts: 12, Unequal: 12, Lag: new(result.Convergence)}
+	})
+	page, err := renderFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`lost +- +not checked`, `carts that differ +12 `, `convergence lag +- +not measured`} {
+		if !regexp.MustCompile(want).Match(page) {
+			t.Errorf("no %q in %s", want, page)
+		}
 	}
 }
