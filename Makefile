@@ -278,7 +278,7 @@ peers-check: ## test the benchmarks' baseline services, and count the calls to t
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/example -v -example.only '$(ONLY)'
 
-guide-check: ## build the shops of docs/first-shop.md, docs/stripe.md and examples/rails, and buy with a test bank and a fake of Stripe (Django, Rails, Stripe's library)
+guide-check: ## run the README and docs/kill-a-node.md; build the shops of docs/first-shop.md, docs/stripe.md and examples/rails, and buy with a test bank and a fake of Stripe (Django, Rails, Stripe's library)
 	@$(RELEASE) ./test/guide
 
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)
@@ -300,7 +300,7 @@ module-check: ## release a copy of the sources, install cartd from there, and im
 	@$(GO) test -C deploy/package -count=1 -timeout 30m .
 	@CGO_ENABLED=0 $(GO) test -C deploy/package -trimpath -vet=off ./packer # the flags of make dist, to share its build cache
 
-package-check: ## build and install the packages, and run the commands in the README, tutorial, guides, recipes and install page verbatim
+package-check: ## build and install the packages, and run the commands in the tutorial, guides, recipes and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	deploy/package/dist v0.1.0 "$$work/dist" "$$($(GO) env GOHOSTARCH)" && deploy/package/check "$$work/dist" && .ci/readme "$$work/dist"
 

@@ -1,5 +1,6 @@
 // Package guide tests docs/first-shop.md, docs/stripe.md, examples/stripe and examples/rails. The release tier builds the
-// pages' shops from their code blocks, and buys from them.
+// pages' shops from their code blocks, and buys from them. It also runs the commands of the README and of
+// docs/kill-a-node.md.
 package guide
 
 import (
