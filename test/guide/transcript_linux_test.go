@@ -35,7 +35,7 @@ func TestReadme(t *testing.T) {
 		step{commands: "curl -fsS -o /dev/null http://localhost:8090\n"},
 		step{commands: "examples/curl.sh\n"},
 	)
-	runSteps(t, steps, "CARTD_DATA_DIR="+t.TempDir()) // so that the node leaves nothing in the checkout
+	runSteps(t, "bash", steps, "CARTD_DATA_DIR="+t.TempDir()) // so that the node leaves nothing in the checkout
 }
 
 // inOtherTerminal returns commands that start a server in the background, and wait until url responds.
@@ -44,10 +44,15 @@ func inOtherTerminal(command, url string) string {
 }
 
 func TestKillANode(t *testing.T) {
-	steps := readSteps(t, "docs/kill-a-node.md")
-	steps = append(steps, step{commands: "test ! -e \"$trial\"\ntest -z \"$(jobs -pr)\"\n"})
-	path := pgtest.Programs(t) + string(os.PathListSeparator) + os.Getenv("PATH")
-	runSteps(t, steps, "CARTD_DATABASE_URL="+pgtest.Start(t).URL, "PATH="+path)
+	const exampleURL = "postgres://me:PASSWORD@localhost/cartd_trial"
+	for _, shell := range []string{"bash", "zsh"} {
+		t.Run(shell, func(t *testing.T) {
+			steps := readSteps(t, "docs/kill-a-node.md")
+			steps[0].commands = strings.Replace(steps[0].commands, exampleURL, pgtest.Start(t).URL, 1)
+			steps = append(steps, step{commands: "test ! -e \"$trial\"\n! grep -sx cartd /proc/*/comm || false\n"})
+			runSteps(t, shell, steps, "PATH="+pgtest.Programs(t)+string(os.PathListSeparator)+os.Getenv("PATH"))
+		})
+	}
 }
 
 // A step is a block of commands, and the output that its page shows.
@@ -71,7 +76,7 @@ const endOfStep = "\n-- end of step --\n"
 
 // runSteps runs the steps in one shell in the checkout, and compares their output with the page's. The shell has its own
 // network and PID namespaces, so the page's ports are free and no server outlives it.
-func runSteps(t *testing.T, steps []step, env ...string) {
+func runSteps(t *testing.T, shell string, steps []step, env ...string) {
 	t.Helper()
 	script := "set -eu -o pipefail\nip link set lo up\n"
 	for _, s := range steps {
@@ -80,7 +85,7 @@ func runSteps(t *testing.T, steps []step, env ...string) {
 	file := filepath.Join(t.TempDir(), "steps.sh")
 	harness.NoError(t, os.WriteFile(file, []byte(script), 0o600))
 
-	args := []string{"--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", file}
+	args := []string{"--net", "--pid", "--fork", "--kill-child", "--mount-proc", testutil.Tool(t, shell), file}
 	if os.Geteuid() != 0 {
 		args = append([]string{"--map-root-user"}, args...)
 	}
