@@ -151,9 +151,6 @@ func trackHost(c *pgconn.Config) (dialedHost func() string) {
 	}
 }
 
-const selectTimelinesUsable = `SELECT coalesce(bool_and(has_table_privilege(to_regclass('cartd_timelines')::oid, privilege)), FALSE)
-	FROM unnest(ARRAY['SELECT', 'INSERT']) AS privilege`
-
 var errNoTimelines = errors.New("the table cartd_timelines is missing, or this role may not use it")
 
 // recordTimeline records that a node writes on the server's timeline, if that is due. A failure never opens the circuit breaker.
@@ -165,8 +162,8 @@ func (s *Store) recordTimeline(ctx context.Context) {
 		ctx, cancel := s.withTimeout(ctx)
 		defer cancel()
 		return retryIfBroken(ctx, s.writers, func(ctx context.Context) error {
-			var usable bool // checked first, so that retries do not fill the server's log with errors
-			if err := s.writers.scanOnlyRow(ctx, []any{&usable}, selectTimelinesUsable); err != nil {
+			var usable bool
+			if err := s.writers.scanOnlyRow(ctx, []any{&usable}, primary.SelectRecordable); err != nil {
 				return err
 			}
 			if !usable {

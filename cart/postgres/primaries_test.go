@@ -123,7 +123,7 @@ func TestOldPrimaryReturns(t *testing.T) {
 	promoted.Stop(t)
 	awaitOutage(t, s)
 	await(t, "the error does not say how to accept the old primary", func() bool {
-		return strings.Contains(s.Reachable().Error(), "keep "+hostOf(promoted)+" off and restart every node")
+		return strings.Contains(s.Reachable().Error(), "remove "+hostOf(promoted)+" from the URL and restart every node")
 	})
 	restarted := open(t, url, Options{})
 	wantMissing(t, restarted, b)
@@ -165,10 +165,7 @@ func TestMistakenPromotion(t *testing.T) {
 	url := unprivileged(mistaken.Either(current))
 	s := open(t, url, Options{})
 	saveCart(t, s)
-	await(t, "the standby lacks the record", func() bool {
-		rows, _ := pgtest.Count(mistaken.URL, "cartd_timelines")
-		return rows == 1
-	})
+	awaitRecord(t, mistaken)
 	mistaken.Promote(t)
 	b := saveCart(t, s)
 
@@ -191,17 +188,67 @@ func TestMistakenPromotion(t *testing.T) {
 	wantRivals(t, s)
 }
 
-// A node of an earlier release takes the first writable server, and leaves only probes there.
+// A node that lists only a promoted standby, as one in a drill does, leaves probes and updates the ledger there. A node of an
+// earlier release that lists both servers records its timeline.
 func TestNodeOfAnEarlierReleaseIsFollowed(t *testing.T) {
 	t.Parallel()
 	current, promoted := startPair(t)
-	s := open(t, unprivileged(promoted.Either(current)), Options{StandbyLag: time.Minute})
+	execute(t, current.URL, `CREATE TABLE cartd_ledger (timeline TEXT, promoted_at TIMESTAMPTZ);
+		INSERT INTO cartd_ledger VALUES ('00000001', NULL);
+		GRANT SELECT ON cartd_ledger TO shop`)
+	url := unprivileged(promoted.Either(current))
+	s := open(t, url, Options{StandbyLag: time.Minute})
 	b := saveCart(t, s)
-	await(t, "the standby is not read", func() bool { return standbyHas(s, b) })
+	awaitRecord(t, promoted)
 	promoted.Promote(t)
+
+	saveCart(t, open(t, promoted.URL, Options{}))
+	execute(t, promoted.URL, `INSERT INTO cartd_probes VALUES (1, now() + INTERVAL '6 seconds');
+		UPDATE cartd_ledger SET timeline = '00000002', promoted_at = now()`)
 	wantRivals(t, s, primary.Rival{Host: hostOf(promoted), InUse: hostOf(current), Unused: true})
-	execute(t, promoted.URL, "INSERT INTO cartd_probes VALUES (1, now() + INTERVAL '6 seconds')")
+	wantState(t, open(t, url, Options{ReadOnly: true}), b)
+
+	execute(t, promoted.URL, primary.InsertTimeline)
 	wantRivals(t, s, primary.Rival{Host: hostOf(current), InUse: hostOf(promoted)})
+}
+
+// awaitRecord waits until a standby has the record of its primary's timeline.
+func awaitRecord(t *testing.T, standby *pgtest.Server) {
+	t.Helper()
+	await(t, "the standby lacks the record", func() bool {
+		rows, _ := pgtest.Count(standby.URL, "cartd_timelines")
+		return rows == 1
+	})
+}
+
+func TestLedgerCountsWithoutAUsableRecord(t *testing.T) {
+	t.Parallel()
+	old, promoted := startPair(t)
+	promoted.Promote(t)
+	b := saveCart(t, open(t, promoted.URL, Options{}))
+	execute(t, promoted.URL, "CREATE TABLE cartd_ledger AS SELECT '00000002' AS timeline, now() AS promoted_at")
+	wantState(t, open(t, old.Either(promoted), Options{ReadOnly: true}), b)
+
+	// A dump of a later timeline has been restored.
+	execute(t, promoted.URL, "INSERT INTO cartd_timelines SELECT system_identifier, 7, now() FROM pg_control_system()")
+	wantState(t, open(t, old.Either(promoted), Options{ReadOnly: true}), b)
+}
+
+func TestTwoPromotionsToOneTimeline(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Parallel()
+	lost, first := startPair(t)
+	second := lost.Standby(t) // so first has the longer uptime
+	lost.Kill(t)
+	first.Promote(t)
+	execute(t, first.URL, primary.InsertTimeline)
+	second.Promote(t)
+	execute(t, second.URL, primary.InsertTimeline)
+	b := saveCart(t, open(t, second.URL, Options{}))
+
+	s := open(t, unprivileged(first.Either(second)), Options{})
+	wantState(t, s, b)
+	wantRivals(t, s, primary.Rival{Host: hostOf(first), InUse: hostOf(second)})
 }
 
 // follow restarts a stopped primary as a standby of leader, and waits until it has b.

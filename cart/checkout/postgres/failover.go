@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/engine/primary"
 )
 
 const (
@@ -74,6 +77,8 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	case hiddenPayments:
 		return s, errHiddenPayments
 	}
+	w.recordTimeline(ctx, s) // before this process writes sales to s
+
 	ledger := sqlledger.New(s, w.opts.Options, nil)
 	if err := w.retained.ReinstateSaved(ctx, ledger); err != nil {
 		return s, err
@@ -151,11 +156,29 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 	}
 }
 
-// recordTimeline records the timeline for a node without Options.Lag, which still has to avoid an old primary. A command records
-// nothing, because the pause after a failover must begin when the first node arrives.
+// recordTimeline records that a node uses the server's timeline, if the URL lists several servers and that is due. A command
+// records nothing, because the pause after a failover must begin when the first node arrives.
 func (w *watched) recordTimeline(ctx context.Context, s server) {
 	isNode := w.opts.Lazy && !w.opts.ReadOnly
-	if isNode && !w.hasTimelines {
-		w.db.RecordTimeline(func() error { return s.Run(ctx, sqlledger.Transaction{{SQL: noteTimeline}}) })
+	if !isNode {
+		return
 	}
+
+	w.db.RecordTimeline(func() error {
+		err := w.recordBesideCarts(ctx)
+		if !w.hasTimelines { // otherwise identify has updated the ledger's row
+			err = errors.Join(err, s.Run(ctx, sqlledger.Transaction{{SQL: noteTimeline}}))
+		}
+		return err
+	})
+}
+
+// recordBesideCarts writes the record of a database of carts, if the ledger is in one. That record overrides the ledger's
+// row, and the nodes of those carts may be down during a failover.
+func (w *watched) recordBesideCarts(ctx context.Context) error {
+	var usable bool
+	if err := w.queryRow(ctx, primary.SelectRecordable, &usable); err != nil || !usable {
+		return err
+	}
+	return w.db.Write(ctx, func(b *pgx.Batch) { b.Queue(primary.InsertTimeline) })
 }

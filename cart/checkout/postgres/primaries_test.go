@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"cartd/cart/checkout/ledgertest"
+	store "cartd/cart/postgres"
+	"cartd/internal/engine/primary"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -46,6 +48,52 @@ func TestOldPrimaryReturns(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The carts' nodes are down during the failover, so their record on both servers names the old timeline.
+func TestFailoverInADatabaseOfCarts(t *testing.T) {
+	for _, lag := range []time.Duration{0, time.Hour} {
+		t.Run(lag.String(), func(t *testing.T) {
+			old := startServer(t)
+			shop := open(t, old.URL, Options{})
+			_, err := store.Migrate(t.Context(), old.URL, store.Options{})
+			shop.Check(err)
+			shop.Check(pgtest.Exec(old.URL, primary.InsertTimeline))
+			promoted := old.Standby(t)
+			url := old.Either(promoted)
+			opts := Options{Lag: lag, Lazy: true}
+
+			old.Kill(t)
+			promoted.Promote(t)
+			running := open(t, url, opts)
+			running.stats() // waits for the end of the pause
+			sold := running.Buy(ledgertest.Fresh("ann"))
+
+			old.Restart(t)
+			started := open(t, url, opts)
+			started.stats()
+			started.Refuse(sold.Rival(), sold)
+		})
+	}
+}
+
+func TestTwoPromotionsToOneTimeline(t *testing.T) {
+	lost := startServer(t)
+	opts := Options{Lag: time.Hour, Lazy: true}
+	open(t, lost.URL, opts).stats()
+	first := lost.Standby(t)
+	second := lost.Standby(t) // so first has the longer uptime
+	lost.Kill(t)
+	first.Promote(t)
+	open(t, first.URL, opts).stats()
+	second.Promote(t)
+	running := open(t, second.URL, opts)
+	running.stats()
+	sold := running.Buy(ledgertest.Fresh("ann"))
+
+	started := open(t, first.Either(second), opts)
+	started.stats()
+	started.Refuse(sold.Rival(), sold)
 }
 
 func TestStartBesideASilentStandby(t *testing.T) {

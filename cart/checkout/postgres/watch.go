@@ -231,9 +231,6 @@ func (w *watched) check(ctx context.Context) (s server, err error) {
 	if err == nil {
 		s, err = w.catchUp(ctx)
 	}
-	if err == nil {
-		w.recordTimeline(ctx, s)
-	}
 	if unsupported(err) || errors.Is(err, pgx.ErrNoRows) { // the database may have been replaced or truncated
 		w.isSetUp = false
 	}

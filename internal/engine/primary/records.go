@@ -15,15 +15,24 @@ const InsertTimeline = `INSERT INTO cartd_timelines (system_id, timeline, first_
 	SELECT ` + system + `, ` + timeline + `, now() WHERE set_config('synchronous_commit', 'local', TRUE) IS NOT NULL
 	ON CONFLICT (system_id, timeline) DO NOTHING`
 
-// records lists the queries for the latest timeline on which a node has written. Every process reads all that it can, so that
-// carts and a ledger in one database are never on different servers.
+// SelectRecordable reports whether the role can run [InsertTimeline]. Checking first keeps errors out of the server's log.
+const SelectRecordable = `SELECT coalesce(bool_and(has_table_privilege(to_regclass('cartd_timelines')::oid, privilege)), FALSE)
+	FROM unnest(ARRAY['SELECT', 'INSERT']) AS privilege`
+
+// records lists the queries for the latest timeline on which a node has written, and the time of its first use. The first
+// query with a result decides. All processes read the same list, so carts and a ledger in one database stay on one server.
+//
+// Only nodes that list several servers write cartd_timelines. Any node updates cartd_ledger, also one that was started on a
+// copy for a drill, so that row counts only for lack of better evidence.
 var records = []struct{ table, query string }{
-	{"cartd_timelines", "SELECT max(timeline) FROM cartd_timelines WHERE system_id = " + system},
-	{"cartd_ledger", "SELECT ('x' || timeline)::BIT(32)::BIGINT FROM cartd_ledger"},
-	// Nodes of earlier releases record no timeline for carts, but their probes are newer than the last replayed commit. The margin
-	// allows for commits that are logged out of order.
-	{"cartd_probes", "SELECT " + timeline + " FROM cartd_probes " +
-		"WHERE written_at > pg_last_xact_replay_timestamp() + INTERVAL '5 seconds' LIMIT 1"},
+	{"cartd_timelines", "SELECT timeline, " + microseconds("first_used_at") + " FROM cartd_timelines WHERE system_id = " + system +
+		" ORDER BY timeline DESC LIMIT 1"},
+	{"cartd_ledger", "SELECT ('x' || timeline)::BIT(32)::BIGINT, " + microseconds("promoted_at") + " FROM cartd_ledger"},
+}
+
+// microseconds returns the SQL that converts a time to Unix microseconds.
+func microseconds(column string) string {
+	return "(extract(epoch FROM " + column + ") * 1000000)::BIGINT"
 }
 
 // skipIfLocked keeps a locked table from making its server look dead.
@@ -48,21 +57,24 @@ func (c *Chooser) addRecords(ctx context.Context, s server, conn *pgconn.PgConn)
 	if err != nil {
 		return server{host: s.host, err: err}
 	}
-	locked := false
+
 	for i, r := range records {
-		if readable[i] == 0 || s.used() {
+		if readable[i] == 0 {
 			continue
 		}
 		row, err := query(skipIfLocked + r.query)
-		if err != nil && !isUnsupported(err) {
+		switch {
+		case isLockTimeout(err):
+			s.locked = true
+			return s
+		case err != nil && !isUnsupported(err):
 			return server{host: s.host, err: err}
-		}
-		locked = locked || isLockTimeout(err)
-		if len(row) > 0 && row[0] <= s.timeline { // a later timeline is from a restored dump
-			s.written = max(s.written, row[0])
+		case len(row) > 0 && row[0] <= s.timeline: // a later timeline is from a restored dump
+			s.written = row[0]
+			s.firstUsed = row[1]
+			return s
 		}
 	}
-	s.locked = locked && !s.used()
 	return s
 }
 

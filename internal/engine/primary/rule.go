@@ -99,21 +99,31 @@ func (e election) mayBeInUse(hidden, candidate server) bool {
 
 func outdated(old, newer server) error {
 	return fmt.Errorf("%[1]w: it is on timeline %[2]d, and lacks the writes that %[3]s has on timeline %[4]d; "+
-		"to accept their loss, keep %[3]s off and restart every node", ErrNotChosen, old.timeline, newer.host, newer.timeline)
+		"to accept their loss, remove %[3]s from the URL and restart every node", ErrNotChosen, old.timeline, newer.host, newer.timeline)
 }
 
 // compare orders eligible primaries, best first. Those that are used have the same timeline.
 func (e election) compare(a, b server) int {
-	var byAge int
-	if a.used() && b.used() { // the younger one is probably a copy; in any case, all processes must agree
-		byAge = cmp.Compare(a.started, b.started)
+	var byUse int
+	if a.used() && b.used() {
+		byUse = compareUsed(a, b)
 	}
 	return cmp.Or(
 		trueFirst(a.writable, b.writable),
 		trueFirst(a.used(), b.used()),
-		byAge,
+		byUse,
 		trueFirst(a.host == e.current.host, b.host == e.current.host),
 	)
+}
+
+// compareUsed orders two servers that nodes have used under one timeline number, so that all processes agree. If both were
+// promoted from one primary, the nodes left the first for the second. Otherwise the younger one is probably a copy.
+func compareUsed(a, b server) int {
+	var byFirstUse int
+	if a.firstUsed != 0 && b.firstUsed != 0 {
+		byFirstUse = cmp.Compare(b.firstUsed, a.firstUsed)
+	}
+	return cmp.Or(byFirstUse, cmp.Compare(a.started, b.started))
 }
 
 func trueFirst(a, b bool) int {

@@ -15,6 +15,15 @@ func up(host string, timeline, written int64) server {
 func down(host string) server { return server{host: host, err: io.EOF} }
 func full(host string) server { return server{host: host, err: &pgconn.PgError{Code: "53300"}} }
 
+func fullPooler(host string) server {
+	return server{host: host, err: &pgconn.PgError{Code: "08P01", Message: "no more connections allowed (max_client_conn)"}}
+}
+
+func (s server) usedSince(time int64) server {
+	s.firstUsed = time
+	return s
+}
+
 func (s server) readOnly() server {
 	s.writable = false
 	return s
@@ -56,6 +65,16 @@ func TestWinner(t *testing.T) {
 		"a lock beside a mistaken promotion":       {starting, []server{old.withLock(), unused}, ""},
 		"a lock on the only primary":               {starting, []server{down("a"), promoted.withLock()}, "b"},
 		"a copy of the primary":                    {starting, []server{up("c", 1, 1), old}, "a"},
+
+		"two used promotions to one timeline":    {starting, []server{promoted.usedSince(1), up("c", 2, 2).usedSince(2)}, "c"},
+		"the first of them returns":              {using(up("c", 2, 2)), []server{promoted.usedSince(1), up("c", 2, 2).usedSince(2)}, "c"},
+		"a copy with the same record":            {using(promoted), []server{up("c", 2, 2).usedSince(1), promoted.usedSince(1)}, "b"},
+		"a first use that is unknown":            {using(promoted), []server{up("c", 2, 2).usedSince(2), promoted}, "b"},
+		"a later first use of an older timeline": {starting, []server{old.usedSince(2), promoted.usedSince(1)}, "b"},
+
+		"a failover behind a full pooler":     {using(old), []server{fullPooler("a"), unused}, "b"},
+		"a start behind a full pooler":        {starting, []server{fullPooler("a"), unused}, "b"},
+		"a full pooler beside an old primary": {using(promoted), []server{old, fullPooler("b")}, ""},
 
 		"a failover":                         {using(old), []server{down("a"), unused}, "b"},
 		"a failover beside a full standby":   {using(old), []server{down("a"), unused, full("c")}, "b"},

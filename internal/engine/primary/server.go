@@ -20,19 +20,27 @@ type identity struct {
 // server is the result of inspecting one host.
 type server struct {
 	identity
-	host     string
-	standby  bool
-	writable bool
-	written  int64 // the latest timeline in its history on which a node has written; 0 if unknown
-	locked   bool  // a record could not be read, so written may be too low
-	err      error // why the host could not be inspected
+	host      string
+	standby   bool
+	writable  bool
+	written   int64 // the latest timeline in its history on which a node has written; 0 if unknown
+	firstUsed int64 // when a node first wrote on that timeline, in Unix microseconds; 0 if unknown
+	locked    bool  // a record could not be read, so written may be too low
+	err       error // why the host could not be inspected
 }
 
 // used reports whether a node has written on the server's own timeline.
 func (s server) used() bool { return s.written == s.timeline }
 
-// full reports whether the server runs, but has no free connections.
-func (s server) full() bool { return IsFull(s.err) }
+// tooManyConnections is the SQLSTATE of a server that has no free connections.
+const tooManyConnections = "53300"
+
+// full reports whether the server runs, but has no free connections. A full PgBouncer does not show that, because it refuses
+// a client before it looks for its server.
+func (s server) full() bool {
+	e, ok := errors.AsType[*pgconn.PgError](s.err)
+	return ok && e.Code == tooManyConnections
+}
 
 // IsFull reports whether a server or PgBouncer has refused a connection because it has too many.
 func IsFull(err error) bool {
@@ -40,7 +48,7 @@ func IsFull(err error) bool {
 	if !ok {
 		return false
 	}
-	return e.Code == "53300" || strings.Contains(e.Message, "no more connections allowed")
+	return e.Code == tooManyConnections || strings.Contains(e.Message, "no more connections allowed")
 }
 
 const (
