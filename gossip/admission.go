@@ -186,6 +186,22 @@ type OtherDatabase struct {
 	Unrelated bool // it serves without this region, and this node's seeds do not lead to it
 }
 
+// DatabaseWriter returns the name of a linked peer that could write to its database in their latest comparison, or "". While
+// this node cannot write to its own, the comparisons are repeated every few seconds.
+func (n *Node) DatabaseWriter() string {
+	a := n.members.admission
+	if a == nil {
+		return ""
+	}
+
+	for start := range n.links.all() {
+		if p, _ := a.roster.Get(start); p.Wrote {
+			return p.Name
+		}
+	}
+	return ""
+}
+
 // Databases reports how [Options.Database] compares with the databases of other nodes. A joining node should not become
 // active while a comparison is pending or while it is refused.
 func (n *Node) Databases() DatabaseReport {

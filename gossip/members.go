@@ -49,6 +49,7 @@ type members struct {
 	rivals       map[string]rival              // by region name
 	rejoin       *Rejoin
 	seeds        map[string]map[string]joinResult // last join results, by seed and then by resolved address
+	silentFrom   map[string]time.Time             // by seed, while it is being joined or is silent: from when it counts as silent
 	list         *memberlist.Memberlist           // nil before start and after stop
 	reannounceAt time.Time                        // when to repeat the last announcement
 	repeatsLeft  int                              // how often it remains to be repeated
@@ -77,6 +78,7 @@ func newMembers(o Options, rejected *rejections) (*members, error) {
 		candidates:   make(map[string]*candidate),
 		rivals:       make(map[string]rival),
 		seeds:        make(map[string]map[string]joinResult),
+		silentFrom:   make(map[string]time.Time),
 	}, err
 }
 

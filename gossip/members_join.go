@@ -5,9 +5,11 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"cartd/gossip/replication"
@@ -21,7 +23,11 @@ const (
 	joinFailed joinResult = iota // or skipped, because a member is alive there
 	joinSucceeded
 	joinKeyRejected
+	joinSilent // nothing responded, not even with a refusal
 )
+
+// silentAfter is how long a join may run before its address counts as silent. A refusal arrives sooner.
+const silentAfter = 500 * time.Millisecond
 
 // join resolves addr, which may yield several addresses, and joins each one that has no live member. If addr is a seed,
 // it records the results.
@@ -32,15 +38,72 @@ func (m *members) join(ctx context.Context, addr string) {
 			"addr", addr, "error", err)
 	}
 	isSeed := slices.Contains(m.o.Join, addr)
-	attempts := make(map[string]joinResult, len(resolved))
-	for _, r := range resolved {
-		attempts[r.String()] = m.joinAt(r.String(), isSeed)
-	}
 	if isSeed {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.seeds[addr] = attempts
+		m.beginSeed(addr)
 	}
+
+	// A name often lists dead addresses too, which must not delay the others.
+	results := make([]joinResult, len(resolved))
+	slots := make(chan struct{}, maxConcurrentJoins)
+	var joins sync.WaitGroup
+	for i, r := range resolved {
+		slots <- struct{}{}
+		joins.Go(func() {
+			defer func() { <-slots }()
+			results[i] = m.joinAt(r.String(), isSeed)
+		})
+	}
+	joins.Wait()
+
+	if isSeed {
+		m.finishSeed(addr, resolved, results)
+	}
+}
+
+// beginSeed records that the addresses of a seed are being joined.
+func (m *members) beginSeed(seed string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, silent := m.silentFrom[seed]; !silent {
+		m.silentFrom[seed] = time.Now().Add(silentAfter)
+	}
+}
+
+// finishSeed records the result for each address of a seed. A process that still looks for its first member retries a silent
+// seed at once, because a new pod may get its network only after a few seconds.
+func (m *members) finishSeed(seed string, resolved []netip.AddrPort, results []joinResult) {
+	attempts := make(map[string]joinResult, len(resolved))
+	for i, r := range resolved {
+		attempts[r.String()] = results[i]
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.seeds[seed] = attempts
+	if !slices.Contains(results, joinSilent) {
+		delete(m.silentFrom, seed)
+		return
+	}
+
+	m.silentFrom[seed] = time.Now()
+	seeksFirstPeer := !m.o.wanPool && m.self.State == replication.Joining && len(m.others) == 0
+	if seeksFirstPeer {
+		m.rejoin.retry(seed)
+	}
+}
+
+// HasSilentSeed reports whether an address from [Options.Join] has neither accepted nor refused the latest join. A node may be
+// running there.
+func (n *Node) HasSilentSeed() bool {
+	m := n.members
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, from := range m.silentFrom {
+		if !time.Now().Before(from) {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *members) joinAt(addr string, isSeed bool) joinResult {
@@ -78,7 +141,17 @@ func (m *members) joinAt(addr string, isSeed bool) joinResult {
 		}
 	}
 	m.o.Logger.Debug("gossip: join failed; will retry", "addr", addr, "error", err)
+	if isSilence(err) {
+		return joinSilent
+	}
 	return joinFailed
+}
+
+// isSilence reports whether a join timed out, or found no host at its address. Only the error's text is available.
+func isSilence(err error) bool {
+	return slices.ContainsFunc([]error{os.ErrDeadlineExceeded, context.DeadlineExceeded, syscall.EHOSTUNREACH}, func(cause error) bool {
+		return strings.Contains(err.Error(), cause.Error())
+	})
 }
 
 // isStillDead reports whether addr was lost recently and memberlist has not announced a process there since.

@@ -87,3 +87,31 @@ func TestDuplicateRegionName(t *testing.T) {
 		expectDivided(false)
 	})
 }
+
+func TestSilentSeeds(t *testing.T) {
+	for name, test := range map[string]struct {
+		seeds  []string
+		silent bool
+	}{
+		"the own address":         {[]string{"10.0.0.1:7946"}, false},
+		"an address that refuses": {[]string{"10.0.0.2:7946"}, false},
+		"an address that hangs":   {[]string{"10.0.0.2:7946", "10.9.0.1:7946"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := &deadEndHost{memoryHost: newMemoryNetwork().host("10.0.0.1")}
+				n := start(t, Options{
+					Network: network, GossipListen: "0.0.0.0:7946", LinkListen: "0.0.0.0:7947", Join: test.seeds,
+					Member: replication.Member{State: replication.Joining},
+				})
+
+				testutil.Sleep(silentAfter)
+				for range 100 {
+					expect(t, "HasSilentSeed", n.HasSilentSeed(), test.silent)
+					testutil.Sleep(100 * time.Millisecond)
+				}
+				expect(t, "concurrent joins of one address", network.duplicates.Load(), 0)
+			})
+		})
+	}
+}

@@ -37,6 +37,7 @@ type Rejoin struct {
 	// alive counts the live processes at each address. A restarted process appears before its predecessor is declared dead.
 	alive   map[string]int
 	lost    map[string]*lostAddr
+	again   []string      // passed to retry since the last call of Due
 	next    time.Time     // time of the next regular round
 	backoff retry.Backoff // intervals of the regular rounds
 }
@@ -119,13 +120,17 @@ func (r *Rejoin) stopQuickRetries(addr string) {
 	}
 }
 
+// retry makes a seed due once, without changing the schedule of the regular rounds.
+func (r *Rejoin) retry(seed string) { r.again = append(r.again, seed) }
+
 // Missing reports whether addr belongs to neither this process nor a live member.
 func (r *Rejoin) Missing(addr string) bool { return addr != r.self && r.alive[addr] == 0 }
 
 // Due returns the addresses to join now, if any, and advances the schedule. Call it several times per second.
 func (r *Rejoin) Due(now time.Time) (addrs []string) {
 	lost := r.lostAddrs(now)
-	retries := r.dueRetries(lost, now)
+	retries := append(r.dueRetries(lost, now), r.again...)
+	r.again = nil
 	if now.Before(r.next) {
 		return retries
 	}

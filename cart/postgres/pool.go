@@ -71,6 +71,9 @@ func newSizedPool(
 			restrictTo(&c.Config, opts.onlyServer)
 		}
 		src.steer(ctx, c)
+		if opts.onlyServer == "" { // a standby that may be read does not show that the primary's address is right
+			src.trackReach(c)
+		}
 		return nil
 	}
 	config.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {

@@ -40,6 +40,7 @@ type source struct {
 
 	chooser  *primary.Chooser
 	loggedIn atomic.Bool // some connection has succeeded
+	reached  atomic.Bool // see [Store.WasReached]
 
 	mu      sync.Mutex     // guards the fields below; held while the files are read, so that an older read cannot win
 	latest  *pgconn.Config // has the latest usable credentials
@@ -179,6 +180,9 @@ func (s *source) explain(err error) error {
 	if !errors.As(err, new(*pgconn.ConnectError)) {
 		return err
 	}
+	if primary.IsFull(err) {
+		s.reached.Store(true)
+	}
 	if !s.loggedIn.Load() && isLoginMisconfigured(err) {
 		err = firstLoginError{err}
 	}
@@ -205,6 +209,7 @@ func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
 		stdlib.OptionBeforeConnect(func(ctx context.Context, c *pgx.ConnConfig) error {
 			s.renew(c)
 			s.steer(ctx, c)
+			s.trackReach(c)
 			return nil
 		}),
 		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {

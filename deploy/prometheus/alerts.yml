@@ -491,6 +491,16 @@ groups:
           description: "Checkouts cannot be opened or completed until all nodes have the same --ledger-url. Carts are not affected."
           runbook_url: docs/operations.md#checkout-is-unavailable
 
+      - alert: CartdLedgerCopied
+        expr: cartd_ledger_copied == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} sees a node that uses the same ledger on another server"
+          description: "One of the two servers is a copy. Both keep selling, so carts and limited units can be sold twice."
+          runbook_url: docs/operations.md#a-copy-of-the-ledger-is-in-use
+
       - alert: CartdLedgerIncomplete
         expr: cartd_ledger_incomplete == 1
         for: 1m

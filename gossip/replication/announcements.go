@@ -91,6 +91,14 @@ func (c *Core) EachAnnouncement(topic string, yield func(peer Member, linked boo
 	}
 }
 
+// AwaitsAnnouncements reports whether a linked peer in this region has yet to send its announcements, which it does shortly
+// after the link comes up.
+func (c *Core) AwaitsAnnouncements() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.wire >= wireAnnouncements && !p.bulletin.known })
+}
+
 // Announced reports whether all linked peers have received this process's announcements. It may stay false under load.
 func (c *Core) Announced() bool {
 	c.mu.Lock()

@@ -35,40 +35,46 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 	}
 	ledger.SetFollower(follower)
 	n.exchangeChecks()
+	n.watchForLedgerCopy()
 	if !ledger.Following() {
 		terms = ""
 	}
 	topics.LedgerFollower.Announce(n.region, terms, n.log)
 }
 
-// The value under [topics.LedgerCheck] says whether the node waits for a follower, and names its latest passed health check.
-const checkFormat = "%t %d %d"
-
 // exchangeChecks ends this node's wait once one of its stand-ins has found the ledger complete, or none is linked. Later
-// followers do not count, because they never read the lost sales. Checks are announced only while some node waits.
+// followers do not count, because they never read the lost sales. It then announces this node's latest check.
 func (n *Node) exchangeChecks() {
 	passed, noticed := n.sales.ledger.HealthChecks()
-	waiting := noticed != sqlledger.HealthCheck{}
 	var peerWaits, standInLinked, confirmed bool
 	n.region.Core().EachAnnouncement(topics.LedgerCheck.Name(), func(peer replication.Member, linked bool, value string) {
-		var waits bool
-		var check sqlledger.HealthCheck
-		if _, err := fmt.Sscanf(value, checkFormat, &waits, &check.Server, &check.At); err != nil || !linked {
+		if !linked {
 			return
 		}
-		peerWaits = peerWaits || waits
+		check := parseLedgerCheck(value)
+		peerWaits = peerWaits || check.waits
 		if slices.ContainsFunc(n.sales.standIns, func(m replication.Member) bool { return m.Start == peer.Start }) {
 			standInLinked = true
-			confirmed = confirmed || check.Covers(noticed)
+			confirmed = confirmed || check.passed.Covers(noticed)
 		}
 	})
 	if confirmed || !standInLinked {
 		n.sales.ledger.Resume(noticed)
 	}
-	if !waiting && !peerWaits {
-		passed = sqlledger.HealthCheck{}
+
+	health := n.sales.ledger.Health()
+	n.sales.identified = n.sales.identified || health.Identified
+	own := ledgerCheck{waits: noticed != sqlledger.HealthCheck{}, passed: passed}
+	switch {
+	case n.sales.identified:
+		own.kind = checkIdentified
+	case health.Available:
+		own.kind = checkUnidentified
 	}
-	topics.LedgerCheck.Announce(n.region, fmt.Sprintf(checkFormat, waiting, passed.Server, passed.At), n.log)
+	if !own.waits && !peerWaits {
+		own = own.coarse()
+	}
+	topics.LedgerCheck.Announce(n.region, own.String(), n.log)
 }
 
 // mustFollow reports whether self is among the best maxFollowers of itself and the other followers. The best are in different

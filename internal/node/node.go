@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,17 +56,19 @@ type Node struct {
 	secrets       atomic.Pointer[webhook.Secrets] // sign webhooks and requests to the shop
 	catalog       atomic.Pointer[rules.Catalogue]
 
-	serving        atomic.Bool  // the fields above are initialized
-	joining        atomic.Bool  // the node is still catching up with its peers
-	refused        atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
-	streams        atomic.Int64 // number of open event streams
-	sharedAddress  sharedAddress
-	untrustedProxy sharedAddress
-	diskProbe      singleflight.Group
-	tracker        status.Tracker
-	losses         metrics.Losses
-	running        context.Context // canceled when Stop begins
-	halt           context.CancelFunc
+	serving         atomic.Bool  // the fields above are initialized
+	joining         atomic.Bool  // the node is still catching up with its peers
+	refused         atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
+	wasReady        atomic.Bool  // a readiness check has passed
+	loggedUnreached sync.Once    // see reportUnreached
+	streams         atomic.Int64 // number of open event streams
+	sharedAddress   sharedAddress
+	untrustedProxy  sharedAddress
+	diskProbe       singleflight.Group
+	tracker         status.Tracker
+	losses          metrics.Losses
+	running         context.Context // canceled when Stop begins
+	halt            context.CancelFunc
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr

@@ -66,6 +66,14 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	if offset, bad := core.ClockSkew(); bad {
 		fail("clock", fmt.Sprintf("this node's clock differs from the majority by %s", status.InWords(offset.Abs())))
 	}
+
+	// This comes last, so that it sees every peer that the checks above have counted.
+	if reason := n.unreachedDatabase(); reason != "" && checks["login"] == "" {
+		fail("login", reason)
+	}
+	if ready {
+		n.wasReady.Store(true)
+	}
 	return checks, ready
 }
 
@@ -103,8 +111,10 @@ func (n *Node) Ready() bool {
 const (
 	// joinTimeout bounds how long a new node stays unready while it catches up with its peers. During a database
 	// outage, it bounds only the wait for members that the node has no link with.
-	joinTimeout      = 10 * time.Second
-	localPeerTimeout = 2 * time.Second // how long it waits for a first peer in its region
+	joinTimeout = 10 * time.Second
+	// localPeerTimeout is how long a new node waits for a first peer in its region. While a seed is silent, and so may be a
+	// running peer, only joinTimeout applies.
+	localPeerTimeout = 2 * time.Second
 	// remotePeerTimeout is how long a new node waits to reach a remote region. It is longer than localPeerTimeout,
 	// because a region's first node waits for local peers before it connects to other regions.
 	remotePeerTimeout = 5 * time.Second
@@ -119,11 +129,15 @@ func (n *Node) join(ctx context.Context) {
 	ticker := time.NewTicker(joinTick)
 	defer ticker.Stop()
 	began := time.Now()
+	lastSilence := began
 	for {
+		if n.region.HasSilentSeed() {
+			lastSilence = time.Now()
+		}
 		n.refused.Store(n.keyOrRegionRejected() || n.databaseRefusal() != "")
 		if n.awaitsAdmission() {
 			began = time.Now() // the node cannot catch up before it is admitted
-		} else if n.mayBeActive(time.Since(began)) {
+		} else if n.mayBeActive(time.Since(began), time.Since(lastSilence)) {
 			break
 		}
 		select {
@@ -145,19 +159,20 @@ func (n *Node) keyOrRegionRejected() bool {
 	return region != "" || len(n.region.RefusedBy()) > 0
 }
 
-// mayBeActive reports whether other nodes may rely on this one, which has been joining for the duration waited. That is
-// never the case while a peer rejects its cluster key or its region name.
+// mayBeActive reports whether other nodes may rely on this one, which has been joining for the duration waited, and has had
+// no silent seed for sinceSilence. That is never the case while a peer rejects its cluster key or its region name.
 //
 // Normally the node must have found a peer, if it has seeds, indexed the store, and synchronized with its peers and the
 // reachable remote regions. After joinTimeout it becomes active regardless. During a database outage, it instead needs
 // the unsaved changes of all linked peers, however long that takes.
-func (n *Node) mayBeActive(waited time.Duration) bool {
+func (n *Node) mayBeActive(waited, sinceSilence time.Duration) bool {
 	if n.keyOrRegionRejected() {
 		return false
 	}
 	core := n.region.Core()
-	foundLocal := len(n.config.Cluster.Join) == 0 || core.Peers() > 0 || waited > localPeerTimeout
 	timedOut := waited > joinTimeout
+	seemsAlone := min(waited, sinceSilence) > localPeerTimeout
+	foundLocal := len(n.config.Cluster.Join) == 0 || core.Peers() > 0 || seemsAlone || timedOut
 	if n.databaseErr() != nil {
 		linked, unlinked := n.region.Uncovered()
 		doneWithUnlinked := unlinked == 0 || timedOut

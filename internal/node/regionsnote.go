@@ -91,7 +91,7 @@ func (k *regionsNoteSaver) save(ctx context.Context) error {
 	if others == nil {
 		return k.reviewAlone(ctx)
 	}
-	note, err := json.Marshal(regionsNote{Region: k.region, Others: others, Forgotten: k.core.Forgotten()})
+	note, err := json.Marshal(regionsNote{Region: k.region, Others: withoutLedgerChecks(others), Forgotten: k.core.Forgotten()})
 	if err != nil || k.upToDate(note) {
 		return err
 	}

@@ -26,16 +26,18 @@ const (
 
 // sales holds a node's checkout service, its ledger, and the parts that monitor the ledger and send webhooks.
 type sales struct {
-	checkouts atomic.Pointer[checkout.Service]
-	ledger    *sqlledger.Ledger // nil if there is no ledger, or if Hooks.Ledger replaces it
-	location  string            // file path or database address, without a password
-	openErr   error             // set if the ledger file could not be opened
-	gate      gate
-	auditor   ledgerAuditor
-	counts    atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
-	refunds   atomic.Pointer[[]watch.Refund]  // the oldest that were owed or withheld then
-	webhooks  *webhook.Sender                 // nil if webhooks are disabled
-	standIns  []replication.Member            // the followers that last relieved this node; only for reviewFollowers
+	checkouts  atomic.Pointer[checkout.Service]
+	ledger     *sqlledger.Ledger // nil if there is no ledger, or if Hooks.Ledger replaces it
+	location   string            // file path or database address, without a password
+	openErr    error             // set if the ledger file could not be opened
+	gate       gate
+	auditor    ledgerAuditor
+	counts     atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
+	refunds    atomic.Pointer[[]watch.Refund]  // the oldest that were owed or withheld then
+	webhooks   *webhook.Sender                 // nil if webhooks are disabled
+	standIns   []replication.Member            // the followers that last relieved this node; only for reviewFollowers
+	identified bool                            // a health check has identified the ledger's server; only for reviewFollowers
+	copies     copyWatch
 }
 
 // ownLedger is cartd's ledger with no method overridden, so the checkout service may combine calls.
@@ -209,6 +211,10 @@ func (n *Node) checkoutStatus() *status.Checkout {
 	report.LedgerID, report.Refusal, report.Uncompared = s.gate.status()
 	report.Follower = s.ledger != nil && s.ledger.WasFollowing()
 	report.Incomplete = s.auditor.loss()
+	report.CopyUsedBy = s.copies.user()
+	if s.ledger != nil {
+		report.DiskError = errorText(s.ledger.Health().DiskErr)
+	}
 	if l := s.counts.Load(); l != nil {
 		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
 		report.Payments.Pending, report.Payments.Overdue, report.Payments.Slow = l.PendingPayments, l.OverduePayments, l.SlowPayments

@@ -2,7 +2,6 @@ package node
 
 import (
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 
@@ -12,33 +11,24 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// TestRejectedLoginIsNotReady checks that a node with a peer is ready while its database is down, but not while the
+// TestRejectedLoginIsNotReady checks that a node with a peer is ready while their database is down, but not while the
 // database or the ledger rejects its first login.
 func TestRejectedLoginIsNotReady(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
-	l, err := net.Listen("tcp", anyPort)
-	if err != nil {
-		t.Fatal(err)
-	}
-	down := "postgres://cartd@" + l.Addr().String() + "/cartd"
-	l.Close()
 	const rejected = "&no_such_setting=1"
-	c := regionConfig(t, url)
-	first := mustStart(t, c)
-	c.Cluster.Join = []string{first.Region().Status().Self.GossipAddr}
 	for name, test := range map[string]struct {
-		database, ledger string
-		ready            bool
+		ofPeer, database, ledger string
+		ready                    bool
 	}{
-		"down":             {down, down, true},
-		"database rejects": {url + rejected, url, false},
-		"ledger rejects":   {url, url + rejected, false},
+		"down":             {nowhere, nowhere, nowhere, true},
+		"database rejects": {url, url + rejected, url, false},
+		"ledger rejects":   {url, url, url + rejected, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := c
-			c.DataDir, c.DatabaseURL, c.Checkout.LedgerURL = t.TempDir(), test.database, test.ledger
+			c := peerConfig(t, mustStart(t, regionConfig(t, test.ofPeer)), test.database)
+			c.Checkout.LedgerURL = test.ledger
 			n := mustStart(t, c)
 			await(t, "the node has joined", func() bool { return !n.joining.Load() && n.canReachQuorum() })
 			await(t, "its readiness is right", func() bool {

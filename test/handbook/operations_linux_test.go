@@ -39,6 +39,7 @@ var drills = []drill{
 		[]string{"Checkout is unavailable", "The ledger is lost", "Restore the ledger or accept the loss"},
 		[]string{"CartdLedgerDown", "CartdLedgersDiffer", "CartdLedgerIncomplete"},
 	},
+	{"ledger-copied", ledgerIsCopied, []string{"A copy of the ledger is in use"}, []string{"CartdLedgerCopied"}},
 	{
 		"sales", salesNeedIntervention,
 		[]string{"Webhooks are not delivered", "Sold items stay in a cart", "Items were sold twice"},

@@ -63,8 +63,35 @@ func onlyTheOldPrimaryIsLeft(in *incident) {
 	s.promoted.Kill(in.t)
 	in.awaitStatus("to accept their loss")
 	in.shoppers.Served()
+
+	in.Says("remove the other server from the nodes' URL")
+	s.URL = s.oldURL
 	for _, m := range s.Machines {
 		m.Restart()
 		in.awaitResponse(m.Process, "/readyz", http.StatusOK, "")
 	}
+	s.promoted.Restart(in.t) // the nodes must not return to it
+}
+
+func ledgerIsCopied(in *incident) {
+	original := pgtest.Start(in.t)
+	s := in.site(2, "--drain-time", "0s", "--ledger-url", original.URL)
+	in.start(s)
+	a, b := s.Machines[0], s.Machines[1]
+	a.SellAll(a.Create(1))
+	copied := original.Standby(in.t)
+	copied.Promote(in.t)
+
+	b.Restart("--ledger-url", copied.URL)
+	in.awaitStatus("exists on two servers")
+	in.awaitFiring("CartdLedgerCopied")
+	sale := b.SellAll(b.Create(1))
+	in.shoppers.Served()
+
+	b.Restart()
+	in.awaitResponse(b.Process, "/readyz", http.StatusOK, "")
+	in.o.Set("CARTD_LEDGER_URL", original.URL)
+	in.o.Set("COPY", copied.URL)
+	in.Inline("cartd restore …").Succeeds()
+	in.awaitResponse(a.Process, sale, http.StatusOK, "")
 }

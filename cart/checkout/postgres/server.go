@@ -55,6 +55,7 @@ const (
 	uniqueViolation  = "23505"
 	permissionDenied = "42501"
 	duplicateTable   = "42P07"
+	diskFull         = "53100"
 )
 
 func codeOf(err error) string {

@@ -45,6 +45,7 @@ type watched struct {
 	running   sync.WaitGroup
 
 	unmigrated additions.Backlog
+	diskFull   atomic.Pointer[diskFailure] // the latest; nil if there was none
 
 	relieved   atomic.Bool               // other processes are the followers
 	followedAt atomic.Pointer[time.Time] // when follow last read all changes; nil if it has skipped some since
@@ -152,10 +153,13 @@ func (w *watched) runOn(ctx context.Context, s *state, t sqlledger.Transaction, 
 		return s.err
 	}
 	err := w.runner.run(ctx, t, func(ctx context.Context, t sqlledger.Transaction) error {
-		if !t.ReadOnly() {
-			defer w.writes.Add(1)
+		if t.ReadOnly() {
+			return s.run(ctx, t, confirm)
 		}
-		return s.run(ctx, t, confirm)
+		defer w.writes.Add(1)
+		err := s.run(ctx, t, confirm)
+		w.noteFullDisk(err)
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("ledger: %w", err)

@@ -1,6 +1,9 @@
 package sqlledger
 
-import "cartd/internal/engine/primary"
+import (
+	"cartd/internal/engine/health"
+	"cartd/internal/engine/primary"
+)
 
 // sharedDatabase is a [Database] on a server that many processes use.
 type sharedDatabase interface {
@@ -13,6 +16,7 @@ type sharedDatabase interface {
 	Connections() (pool, allowed int)
 	Rivals() []primary.Rival
 	AwaitingMigration() []string
+	Health() health.Ledger
 }
 
 // SetFollower sets whether this process reads and retains the sales of all others, as it does at first. Any other process
@@ -86,6 +90,14 @@ func (l *Ledger) AwaitingMigration() []string {
 		return db.AwaitingMigration()
 	}
 	return nil
+}
+
+// Health returns the zero value unless the database is shared. It does not query the database.
+func (l *Ledger) Health() health.Ledger {
+	if db, ok := l.db.(sharedDatabase); ok {
+		return db.Health()
+	}
+	return health.Ledger{}
 }
 
 // relievedSummary returns the latest summary if other processes are the followers, even if this one has written since.

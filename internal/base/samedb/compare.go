@@ -40,9 +40,10 @@ const (
 
 // Result is the outcome of a comparison. Both nodes get the same verdict.
 type Result struct {
-	Verdict  Verdict
-	Standing Standing // of the peer
-	Err      error    // from this node's database
+	Verdict   Verdict
+	Standing  Standing // of the peer
+	Err       error    // from this node's database
+	PeerWrote bool     // the peer could write to its database
 }
 
 const (
@@ -68,15 +69,19 @@ func Compare(ctx context.Context, conn io.ReadWriter, db Database, standing Stan
 	if err != nil {
 		return Result{}, err
 	}
+	result := Result{Standing: peer.Standing, Err: failure, PeerWrote: peer.Probe != 0}
 	if probe == 0 || peer.Probe == 0 {
-		return Result{Unknown, peer.Standing, failure}, nil
+		return result, nil
 	}
+
 	ours, failure := findProbes(ctx, db, probe, peer.Probe)
 	theirs, err := exchange(conn, ours)
 	if err != nil {
 		return Result{}, err
 	}
-	return Result{judge(ours, theirs), peer.Standing, failure}, nil
+	result.Verdict = judge(ours, theirs)
+	result.Err = failure
+	return result, nil
 }
 
 func (s sighting) ownOnly() bool { return s.Own && !s.Other }

@@ -37,6 +37,7 @@ type Peer struct {
 	Admitted bool
 	Seed     bool // a join of one of this node's seeds failed because of this process
 	Responds bool // it completed the latest comparison
+	Wrote    bool // it could write to its database in that comparison
 
 	settled     bool      // the latest comparison found the same database
 	oneWaySince time.Time // when the current run of one-way results began; zero if the latest result was another
@@ -109,6 +110,7 @@ func (r *Roster) Record(with Process, result Result, now time.Time) (after, befo
 	p.Standing = result.Standing
 	p.Admitted = p.Admitted || p.admissible()
 	p.Responds = true
+	p.Wrote = result.PeerWrote
 	p.settled = result.Verdict == Same
 	p.compared, p.seen = now, now
 	r.err = result.Err
@@ -128,6 +130,7 @@ func (r *Roster) RecordSilence(with Process, now time.Time) {
 	p := r.peerLocked(with, now)
 	p.Admitted = p.Admitted || p.admissible()
 	p.Responds = false
+	p.Wrote = false
 	p.settled = false
 	p.compared = now
 }

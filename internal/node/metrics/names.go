@@ -105,6 +105,7 @@ var (
 
 	mLedgerReachable  = describe("ledger_reachable", "Whether the ledger is reachable.")
 	mLedgerIncomplete = describe("ledger_incomplete", "Whether the ledger is missing checkouts, so that unknown checkouts get 503.")
+	mLedgerCopied     = describe("ledger_copied", "Whether another node uses this ledger on another server, so that items can be sold twice.")
 	mLedgersDiffer    = describe("ledgers_differ", "Whether another node uses a different ledger, which blocks checkout.")
 	mCheckouts        = describe("checkouts_total", "Checkouts that this node opened, completed, canceled or expired, by event.", "event")
 	mCheckoutsRefused = describe("checkouts_refused_total", "Rejected checkout requests, by reason.", "reason")

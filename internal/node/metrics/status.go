@@ -272,6 +272,7 @@ func (e emitter) checkout(c *status.Checkout) {
 	}
 	e.gauge(mLedgerReachable, boolValue(c.LastError == ""))
 	e.gauge(mLedgersDiffer, boolValue(c.Refusal != ""))
+	e.gauge(mLedgerCopied, boolValue(c.CopyUsedBy != ""))
 	e.gauge(mLedgerIncomplete, boolValue(c.Incomplete != ""))
 	e.counter(mCheckouts, float64(c.Opened), "opened")
 	e.counter(mCheckouts, float64(c.Completed), "completed")

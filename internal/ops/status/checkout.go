@@ -17,6 +17,9 @@ type Checkout struct {
 	Incomplete string `json:"incomplete,omitempty"` // why unknown checkouts and new holds get 503
 	Follower   bool   `json:"follower"`             // the node reads and retains the sales of all nodes, or did until an outage
 
+	CopyUsedBy string `json:"copy_used_by,omitempty"` // a node that uses this ledger on another server
+	DiskError  string `json:"disk_error,omitempty"`   // set if a write found the disk of the ledger's server full within the last minute
+
 	// Counters of this node since startup.
 	Opened       int64 `json:"opened"`
 	Completed    int64 `json:"completed"`
@@ -85,6 +88,12 @@ func (all *findings) checkout(doc *Document) {
 		// An outage of a shared database is reported by the store's finding.
 	default:
 		all.add(AtRisk, "ledger", "not responding, so checkout is unavailable: %s", c.LastError)
+	}
+	if c.CopyUsedBy != "" {
+		all.add(AtRisk, "ledger", "exists on two servers, so items can be sold twice: this node uses %s, and %s uses another", c.At, c.CopyUsedBy)
+	}
+	if c.DiskError != "" {
+		all.add(AtRisk, "ledger", "checkouts cannot be saved, because the disk of %s is full: %s", c.At, c.DiskError)
 	}
 	if c.Incomplete != "" {
 		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept "+

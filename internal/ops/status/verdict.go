@@ -159,7 +159,7 @@ func (doc *Document) age(since time.Time) string { return InWords(doc.since(sinc
 func (doc *Document) since(t time.Time) time.Duration { return max(0, doc.Time.Sub(t)) }
 
 func (all *findings) serving(doc *Document) {
-	for _, check := range []string{"serving", "joining", "zone"} {
+	for _, check := range []string{"serving", "joining", "login", "zone"} {
 		if message, found := doc.Checks[check]; found && message != "ok" {
 			all.add(AtRisk, check, "the node is not ready: %s", message)
 		}

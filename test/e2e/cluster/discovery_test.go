@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +17,9 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
+	"cartd/gossip"
 	"cartd/internal/node"
+	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
 
@@ -28,6 +31,7 @@ type headless struct {
 	mu      sync.Mutex
 	all     bool // like publishNotReadyAddresses
 	pods    map[netip.Addr]*harness.Member
+	stale   []netip.Addr // of pods that are gone; listed first
 	lookups int
 }
 
@@ -114,6 +118,7 @@ func (h *headless) listed(question dnsmessage.Type) (listed []netip.Addr) {
 	if question == dnsmessage.TypeA {
 		h.lookups++
 	}
+	listed = slices.Clone(h.stale)
 	for addr, pod := range h.pods {
 		if h.all || pod.Ready() {
 			listed = append(listed, addr)
@@ -173,5 +178,67 @@ func TestDiscovery(t *testing.T) {
 	service.mu.Unlock()
 	for _, m := range pods {
 		harness.Await(t, "all nodes are linked and ready", func() bool { return m.Region().Core().Peers() == len(pods)-1 && m.ReadyStatus() == http.StatusOK })
+	}
+}
+
+// silentNetwork lets the dials that isSilent selects time out.
+type silentNetwork struct {
+	gossip.Internet
+	isSilent func(addr string) bool
+}
+
+func (n silentNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if n.isSilent(addr) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return n.Internet.Dial(ctx, addr)
+}
+
+// TestNewNodeWaitsForSilentAddresses checks that a new pod is not ready before it has found the running one, whose newest
+// carts it would deny.
+func TestNewNodeWaitsForSilentAddresses(t *testing.T) {
+	const name = "cartd-nodes."
+	key := strings.TrimSpace(harness.Keygen(t))
+	database := pgtest.New(t)
+	startPod := func(t *testing.T, network gossip.Network, args ...string) *node.Node {
+		c := harness.ServeConfig(t, append(args, "--dev", "--database-url", database, "--database-lag", "0", "--cluster-key", key,
+			"--drain-time", "0s", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+			"--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0")...)
+		c.Hooks.Network = network
+		n, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
+		harness.NoError(t, err)
+		t.Cleanup(func() { harness.NoError(t, n.Stop()) })
+		harness.Await(t, "the pod is ready", n.Ready)
+		return n
+	}
+
+	service := startHeadless(t, strings.TrimSuffix(name, "."))
+	service.mu.Lock()
+	service.all = true
+	service.pods[netip.MustParseAddr("127.0.0.1")] = nil
+	for i := range byte(6) { // trying these in turn would take longer than a new node waits
+		service.stale = append(service.stale, netip.AddrFrom4([4]byte{127, 0, 9, 1 + i}))
+	}
+	service.mu.Unlock()
+	isStale := func(addr string) bool { return strings.HasPrefix(addr, "127.0.9.") }
+
+	var rounds atomic.Int64
+	for scenario, test := range map[string]struct {
+		isSilent func(addr string) bool
+		peers    int
+	}{
+		"DNS lists dead pods":    {isStale, 1},
+		"the network comes late": {func(addr string) bool { return isStale(addr) || rounds.Add(1) <= 2 }, 1},
+		"all pods are gone":      {func(string) bool { return true }, 0},
+	} {
+		t.Run(scenario, func(t *testing.T) {
+			running := startPod(t, gossip.Internet{})
+			_, port, _ := net.SplitHostPort(running.Region().Status().Self.GossipAddr)
+			pod := startPod(t, silentNetwork{isSilent: test.isSilent}, "--join", net.JoinHostPort(name, port))
+			if got := pod.Region().Core().Peers(); got != test.peers {
+				t.Errorf("the pod is ready with %d peers, want %d", got, test.peers)
+			}
+		})
 	}
 }

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"fmt"
+
+	"cartd/cart/postgres"
+	"cartd/cart/store"
+	"cartd/gossip/replication"
+	"cartd/internal/node/topics"
+	"cartd/internal/ops/status"
+)
+
+// unreachedDatabase returns a message for the operator if a starting node of a cluster has never reached its database or its
+// separate ledger, while a linked peer reaches its own. The address is then probably wrong, so a rollout must stop at this
+// node. In an outage no peer succeeds, and the result is "".
+func (n *Node) unreachedDatabase() string {
+	if n.wasReady.Load() {
+		return ""
+	}
+
+	if db, ok := store.As[*postgres.Store](n.store); ok && !db.WasReached() {
+		if peer := n.region.DatabaseWriter(); peer != "" {
+			return n.reportUnreached("database", peer)
+		}
+	}
+
+	hasSeparateLedger := n.sales.ledger != nil && n.config.Checkout.LedgerURL != ""
+	if hasSeparateLedger && n.sales.ledger.Health().NeverReached {
+		if n.region.Core().AwaitsAnnouncements() {
+			return "waiting for the peers to announce whether they reach the ledger"
+		}
+		if peer := n.ledgerUser(); peer != "" {
+			return n.reportUnreached("ledger", peer)
+		}
+	}
+	return ""
+}
+
+// reportUnreached returns the message for the database or the ledger, and logs the first such message.
+func (n *Node) reportUnreached(what, peer string) string {
+	message := fmt.Sprintf("this node has never reached the %s, although %s does; check --%[1]s-url and the network",
+		what, status.ShortName(peer))
+	n.loggedUnreached.Do(func() { n.log.Error("not ready: " + message) })
+	return message
+}
+
+// ledgerUser returns the name of a linked peer that currently reaches the ledger, or "". A region that reaches the ledger has
+// followers, unless its nodes have no --database-lag. Both kinds of node withdraw their announcement in an outage.
+func (n *Node) ledgerUser() (name string) {
+	core := n.region.Core()
+	core.EachAnnouncement(topics.LedgerFollower.Name(), func(peer replication.Member, linked bool, _ string) {
+		if linked {
+			name = peer.Name
+		}
+	})
+	core.EachAnnouncement(topics.LedgerCheck.Name(), func(peer replication.Member, linked bool, value string) {
+		if linked && parseLedgerCheck(value).kind == checkUnidentified {
+			name = peer.Name
+		}
+	})
+	return name
+}
