@@ -96,12 +96,12 @@ func TestServeLogsIgnoredVariables(t *testing.T) {
 
 	var warnings string
 	for line := range strings.Lines(out.String()) {
-		var entry struct{ Level, Msg string }
+		var entry struct{ Level, Msg, Why string }
 		if err := json.Unmarshal([]byte(line), &entry); err != nil {
 			t.Errorf("the log has a line that is not JSON: %s", line)
 		}
 		if entry.Level == "WARN" {
-			warnings += entry.Msg + "\n"
+			warnings += entry.Msg + ": " + entry.Why + "\n"
 		}
 	}
 

@@ -32,7 +32,7 @@ func serveCommand(environ []string) *cobra.Command {
 			log := commandLogger(cmd)
 			err := c.load(cmd, environ)
 			for _, v := range c.ignored {
-				log.Warn(v.WithRemedy())
+				log.Warn("an environment variable has no effect", "why", v.WithRemedy())
 			}
 			if err != nil {
 				return err
@@ -97,16 +97,14 @@ func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) err
 
 // warnAboutPlatformStore warns if a node on a platform has no database, because its disk is usually temporary.
 func (c *config) warnAboutPlatformStore(log *slog.Logger) {
-	if !c.platformEnv || c.databaseURL != "" {
-		return
+	const risk = "so carts are stored in --data-dir; unless that is a volume, the next deploy loses them"
+	switch {
+	case !c.platformEnv || c.databaseURL != "":
+	case len(c.ignored) > 0:
+		log.Warn("--platform-env: a flag overrides the database's variable, "+risk, "data_dir", c.dataDir)
+	default:
+		log.Warn("--platform-env: DATABASE_URL is not set, "+risk, "data_dir", c.dataDir)
 	}
-
-	cause := platformDatabaseVar + " is not set"
-	if len(c.ignored) > 0 {
-		cause = "--" + dataDirFlag + " is on the command line"
-	}
-	log.Warn("--platform-env: "+cause+", so carts are stored in --data-dir; unless that is a volume, the next deploy loses them",
-		"data_dir", c.dataDir)
 }
 
 // clusterAttrs returns log attributes with the node's region, zone, start id and peer addresses, or nil for a
