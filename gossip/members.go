@@ -48,6 +48,7 @@ type members struct {
 	candidates   map[string]*candidate         // announced but not yet verified, by name
 	rivals       map[string]rival              // by region name
 	rejoin       *Rejoin
+	began        time.Time                        // when rejoin was created
 	seeds        map[string]map[string]joinResult // last join results, by seed and then by resolved address
 	silentFrom   map[string]time.Time             // by seed, while it is being joined or is silent: from when it counts as silent
 	list         *memberlist.Memberlist           // nil before start and after stop
@@ -143,6 +144,7 @@ func (m *members) start() error {
 	if m.o.tune != nil {
 		m.o.tune(c)
 	}
+	m.began = time.Now()
 	m.rejoin = NewRejoin(m.self.GossipAddr, m.o.Join, rand.New(rand.NewPCG(m.self.Start, 0)))
 	list, err := memberlist.Create(c)
 	m.mu.Lock()

@@ -26,8 +26,12 @@ const (
 	joinSilent // nothing responded, not even with a refusal
 )
 
-// silentAfter is how long a join may run before its address counts as silent. A refusal arrives sooner.
-const silentAfter = 500 * time.Millisecond
+const (
+	// silentAfter is how long a join may run before its address counts as silent. A refusal arrives sooner.
+	silentAfter = 500 * time.Millisecond
+	// retrySilentFor is how long after its start a process without members retries silent seeds at once.
+	retrySilentFor = 10 * time.Second
+)
 
 // join resolves addr, which may yield several addresses, and joins each one that has no live member. If addr is a seed,
 // it records the results.
@@ -69,7 +73,7 @@ func (m *members) beginSeed(seed string) {
 	}
 }
 
-// finishSeed records the result for each address of a seed. A process that still looks for its first member retries a silent
+// finishSeed records the result for each address of a seed. A new process that has no member yet retries a silent
 // seed at once, because a new pod may get its network only after a few seconds.
 func (m *members) finishSeed(seed string, resolved []netip.AddrPort, results []joinResult) {
 	attempts := make(map[string]joinResult, len(resolved))
@@ -86,7 +90,7 @@ func (m *members) finishSeed(seed string, resolved []netip.AddrPort, results []j
 	}
 
 	m.silentFrom[seed] = time.Now()
-	seeksFirstPeer := !m.o.wanPool && m.self.State == replication.Joining && len(m.others) == 0
+	seeksFirstPeer := !m.o.wanPool && len(m.others) == 0 && time.Since(m.began) < retrySilentFor
 	if seeksFirstPeer {
 		m.rejoin.retry(seed)
 	}

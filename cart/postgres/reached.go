@@ -2,19 +2,23 @@ package postgres
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/internal/engine/primary"
 )
 
-// WasReached reports whether the URL has ever led to a server that the store could use, even if that server or its pooler
-// was full. Until then, the URL may be wrong.
+// WasReached reports whether the URL has ever led to the primary, even if that server was full or read-only, or only its
+// pooler responded. Until then, the URL may be wrong.
 func (s *Store) WasReached() bool { return s.source.reached.Load() }
 
 // WasReached is like [Store.WasReached].
 func (s *Sidecar) WasReached() bool { return s.source.reached.Load() }
 
-// trackReach configures one connection to set s.reached after its login, unless the server has the wrong role.
+// trackReach configures one connection to set s.reached after its login, unless it is rejected as a standby or another
+// primary. Any other failure of that check, such as a wait in a full pooler, is no sign of a wrong address.
 func (s *source) trackReach(c *pgx.ConnConfig) {
 	validate := c.ValidateConnect
 	c.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) (err error) {
@@ -22,8 +26,9 @@ func (s *source) trackReach(c *pgx.ConnConfig) {
 			err = validate(ctx, conn)
 		}
 
-		// A pooler without free sessions accepts the login, and then queues the first statement.
-		if err == nil || isClientTimeout(err) {
+		isStandby := errors.Is(err, errNoWrites) && !errors.Is(err, errReadOnly)
+		wrongServer := isStandby || errors.Is(err, pgconn.ErrStandbyConnection) || errors.Is(err, primary.ErrNotChosen)
+		if !wrongServer {
 			s.reached.Store(true)
 		}
 		return err

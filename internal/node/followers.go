@@ -34,7 +34,7 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 		n.sales.standIns = others
 	}
 	ledger.SetFollower(follower)
-	n.exchangeChecks()
+	n.exchangeChecks(self)
 	n.watchForLedgerCopy()
 	if !ledger.Following() {
 		terms = ""
@@ -44,15 +44,18 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 
 // exchangeChecks ends this node's wait once one of its stand-ins has found the ledger complete, or none is linked. Later
 // followers do not count, because they never read the lost sales. It then announces this node's latest check.
-func (n *Node) exchangeChecks() {
+func (n *Node) exchangeChecks(self replication.Member) {
 	passed, noticed := n.sales.ledger.HealthChecks()
-	var peerWaits, standInLinked, confirmed bool
+	var peerWaits, standInLinked, confirmed, represented bool
 	n.region.Core().EachAnnouncement(topics.LedgerCheck.Name(), func(peer replication.Member, linked bool, value string) {
 		if !linked {
 			return
 		}
 		check := parseLedgerCheck(value)
 		peerWaits = peerWaits || check.waits
+		if peer.Start < self.Start && check.represents(passed) {
+			represented = true
+		}
 		if slices.ContainsFunc(n.sales.standIns, func(m replication.Member) bool { return m.Start == peer.Start }) {
 			standInLinked = true
 			confirmed = confirmed || check.passed.Covers(noticed)
@@ -71,7 +74,11 @@ func (n *Node) exchangeChecks() {
 	case health.Available:
 		own.kind = checkUnidentified
 	}
-	if !own.waits && !peerWaits {
+	switch {
+	case own.waits || peerWaits:
+	case represented: // each change costs a round of adverts, and one node is enough to show that a server is in use
+		own = ledgerCheck{}
+	default:
 		own = own.coarse()
 	}
 	topics.LedgerCheck.Announce(n.region, own.String(), n.log)

@@ -37,13 +37,19 @@ func parseLedgerCheck(value string) (c ledgerCheck) {
 }
 
 // coarse returns a value that changes at most once in each checkPeriod while the server stays the same. The time is rounded
-// down, so it never claims a later check, and all nodes on one server announce the same value.
+// down, so it never claims a later check.
 func (c ledgerCheck) coarse() ledgerCheck {
 	if c.kind != checkIdentified {
 		return ledgerCheck{kind: c.kind}
 	}
 	c.passed.At -= c.passed.At % checkPeriod.Microseconds()
 	return c
+}
+
+// represents reports whether c shows the same server as another node's check, and is about as recent.
+func (c ledgerCheck) represents(other sqlledger.HealthCheck) bool {
+	behind := time.Duration(other.At-c.passed.At) * time.Microsecond
+	return c.kind == checkIdentified && c.passed.Server == other.Server && behind < 2*checkPeriod
 }
 
 // withoutLedgerChecks returns a copy of the records without their health checks, which are of no use after a restart. A saved

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,6 +103,21 @@ func TestLedgerCheckChangesRarely(t *testing.T) {
 	}
 }
 
+func TestOnlyACurrentCheckRepresentsAnother(t *testing.T) {
+	own := passedAt(1, 29).passed
+	for check, want := range map[ledgerCheck]bool{
+		passedAt(1, 29).coarse():     true,
+		passedAt(1, 19).coarse():     true, // its next value is in flight
+		passedAt(1, 9).coarse():      false,
+		passedAt(2, 29).coarse():     false,
+		passedAt(1, 29).withKind(""): false,
+	} {
+		if got := check.represents(own); got != want {
+			t.Errorf("%v: got %v, want %v", check, got, want)
+		}
+	}
+}
+
 func TestSavedRegionsOmitLedgerChecks(t *testing.T) {
 	kept := replication.Announcement{Topic: topics.Ledger.Name(), Value: "1"}
 	records := []replication.RegionRecord{{Announcements: []replication.Announcement{{Topic: topics.LedgerCheck.Name()}, kept}}}
@@ -134,7 +150,7 @@ func startWithLedger(t *testing.T, seed *Node, ledgerURL string, lag time.Durati
 // openCheckout opens a checkout for a new cart, and returns the response's status.
 func openCheckout(t *testing.T, n *Node) int {
 	t.Helper()
-	post := func(path, body, context string) *http.Response {
+	post := func(path, body, context string) (int, http.Header) {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+n.Addr().String()+path, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -149,11 +165,12 @@ func openCheckout(t *testing.T, n *Node) int {
 			t.Fatal(err)
 		}
 		response.Body.Close()
-		return response
+		return response.StatusCode, response.Header
 	}
 
-	created := post("/v1/carts", `{"currency":"EUR","line_items":[{"sku":"MUG","unit_price":{"amount":900,"currency":"EUR"}}]}`, "")
-	return post(created.Header.Get("Location")+"/checkout", "{}", created.Header.Get("Cart-Context")).StatusCode
+	_, created := post("/v1/carts", `{"currency":"EUR","line_items":[{"sku":"MUG","unit_price":{"amount":900,"currency":"EUR"}}]}`, "")
+	code, _ := post(created.Get("Location")+"/checkout", "{}", created.Get("Cart-Context"))
+	return code
 }
 
 func TestCopyOfTheLedgerIsReported(t *testing.T) {
@@ -202,6 +219,10 @@ func TestOneLedgerIsNoCopy(t *testing.T) {
 		})
 	}
 	wantNoReport()
+	await(t, "only one node announces the server", func() bool {
+		others, _ := nodes[3].region.Announcements(topics.LedgerCheck.Name())
+		return len(slices.DeleteFunc(others, func(a replication.Announcement) bool { return parseLedgerCheck(a.Value).kind == "" })) == 1
+	})
 
 	primary.Kill(t)
 	standby.Promote(t)

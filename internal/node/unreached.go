@@ -36,11 +36,12 @@ func (n *Node) unreachedDatabase() string {
 	return ""
 }
 
-// reportUnreached returns the message for the database or the ledger, and logs the first such message.
+// reportUnreached returns the message for the database or the ledger, and logs the first such message. The first connection
+// may still be in progress, as when the URL begins with a silent host.
 func (n *Node) reportUnreached(what, peer string) string {
-	message := fmt.Sprintf("this node has never reached the %s, although %s does; check --%[1]s-url and the network",
+	message := fmt.Sprintf("it has not reached the %s since it started, although %s does; if this lasts, check --%[1]s-url and the network",
 		what, status.ShortName(peer))
-	n.loggedUnreached.Do(func() { n.log.Error("not ready: " + message) })
+	n.loggedUnreached.Do(func() { n.log.Warn("this node is not ready", "why", message) })
 	return message
 }
 

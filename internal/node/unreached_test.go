@@ -25,9 +25,9 @@ func wantHeld(t *testing.T, n *Node, what string) {
 		if ready {
 			t.Fatalf("the node is ready without its %s: %v", what, checks)
 		}
-		return joined && strings.Contains(checks["login"], "never reached the "+what)
+		return joined && strings.Contains(checks["login"], "has not reached the "+what)
 	})
-	awaitSummary(t, status.AtRisk, "never reached the "+what, n)
+	awaitSummary(t, status.AtRisk, "has not reached the "+what, n)
 }
 
 func TestWrongDatabaseAddressIsNotReady(t *testing.T) {
@@ -105,6 +105,13 @@ func TestBusyServerCountsAsReached(t *testing.T) {
 			url := s.Bouncer(t, "pool_mode=session", "default_pool_size=1").URL("postgres")
 			holdSession(t, url)
 			return url
+		},
+		"a read-only primary": func(t *testing.T, s *pgtest.Server) string {
+			runSQL(t, s.URL, "CREATE ROLE shop LOGIN; ALTER ROLE shop SET default_transaction_read_only = on")
+			return strings.Replace(s.URL, "cartd@", "shop@", 1)
+		},
+		"a primary in place of a preferred standby": func(_ *testing.T, s *pgtest.Server) string {
+			return s.URL + "&target_session_attrs=prefer-standby"
 		},
 		"missing tables": func(t *testing.T, s *pgtest.Server) string {
 			runSQL(t, s.URL, "CREATE ROLE shop LOGIN; ALTER ROLE shop SET search_path = missing")

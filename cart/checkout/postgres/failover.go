@@ -176,9 +176,21 @@ func (w *watched) recordTimeline(ctx context.Context, s server) {
 // recordBesideCarts writes the record of a database of carts, if the ledger is in one. That record overrides the ledger's
 // row, and the nodes of those carts may be down during a failover.
 func (w *watched) recordBesideCarts(ctx context.Context) error {
-	var usable bool
-	if err := w.queryRow(ctx, primary.SelectRecordable, &usable); err != nil || !usable {
+	const selectAccess = "SELECT (" + primary.SelectRecordable + "), " +
+		"has_table_privilege(to_regclass('cartd_timelines')::OID, 'SELECT') IS TRUE, quote_ident(current_user)"
+	var writable, readable bool
+	var role string
+	if err := w.queryRow(ctx, selectAccess, &writable, &readable, &role); err != nil {
 		return err
+	}
+
+	if readable && !writable && !w.warnedOfTimelines {
+		w.warnedOfTimelines = true
+		w.opts.Logger.Warn("this role cannot record a failover of the ledger, so a node that starts may choose an old primary; "+
+			"run the statement as the table's owner", "statement", "GRANT INSERT ON cartd_timelines TO "+role)
+	}
+	if !writable {
+		return nil
 	}
 	return w.db.Write(ctx, func(b *pgx.Batch) { b.Queue(primary.InsertTimeline) })
 }

@@ -1,6 +1,10 @@
 package postgres
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +78,31 @@ func TestFailoverInADatabaseOfCarts(t *testing.T) {
 			started.stats()
 			started.Refuse(sold.Rival(), sold)
 		})
+	}
+}
+
+func TestRoleThatCannotRecordAFailoverIsWarned(t *testing.T) {
+	server := startServer(t)
+	owner := open(t, server.URL, Options{})
+	_, err := store.Migrate(t.Context(), server.URL, store.Options{})
+	owner.Check(err)
+	owner.Check(pgtest.Exec(server.URL, `CREATE ROLE shop LOGIN;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop;
+		REVOKE INSERT ON cartd_timelines FROM shop`))
+
+	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	owner.Check(err)
+	t.Cleanup(func() { _ = logFile.Close() })
+	opts := Options{Lag: time.Hour, Lazy: true}
+	opts.Logger = slog.New(slog.NewTextHandler(logFile, nil))
+	shop := open(t, strings.Replace(server.Either(server.Standby(t)), "cartd@", "shop@", 1), opts)
+	shop.stats()
+	shop.Buy(ledgertest.Fresh("ann"))
+
+	log, err := os.ReadFile(logFile.Name())
+	owner.Check(err)
+	if want := "GRANT INSERT ON cartd_timelines TO shop"; !strings.Contains(string(log), want) {
+		t.Errorf("the log lacks %q:\n%s", want, log)
 	}
 }
 

@@ -62,6 +62,7 @@ type watched struct {
 	skipped               bool            // follow has skipped sales, and no health check has passed since it caught up
 	newest                newestRows      // as of the latest survey
 	warnedOfTables        bool
+	warnedOfTimelines     bool
 	denied                string    // the tables in the last warning about privileges
 	hidden                string    // the tables in the last warning about row security
 	inspectedAt           time.Time // when extendIfPossible last read the schema

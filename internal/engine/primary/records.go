@@ -20,7 +20,7 @@ const SelectRecordable = `SELECT coalesce(bool_and(has_table_privilege(to_regcla
 	FROM unnest(ARRAY['SELECT', 'INSERT']) AS privilege`
 
 // records lists the queries for the latest timeline on which a node has written, and the time of its first use. The first
-// query with a result decides. All processes read the same list, so carts and a ledger in one database stay on one server.
+// query with a result decides. Carts and a ledger in one database use the same list, so that they stay on one server.
 //
 // Only nodes that list several servers write cartd_timelines. Any node updates cartd_ledger, also one that was started on a
 // copy for a drill, so that row counts only for lack of better evidence.
