@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/internal/testutil"
 )
 
 func TestFullDiskIsForgotten(t *testing.T) {
@@ -14,13 +16,13 @@ func TestFullDiskIsForgotten(t *testing.T) {
 		full := &pgconn.PgError{Code: diskFull}
 		w.noteFullDisk(full)
 
-		time.Sleep(diskFullFor - time.Second)
+		testutil.Sleep(diskFullFor - time.Second)
 		w.noteFullDisk(nil)
 		if w.diskErr() == nil {
 			t.Error("a write that still fitted has ended the report")
 		}
 
-		time.Sleep(time.Second)
+		testutil.Sleep(time.Second)
 		if err := w.diskErr(); err != nil {
 			t.Errorf("got %v a minute after the last failure", err)
 		}
