@@ -119,7 +119,7 @@ var (
 func shows(output, line string) bool {
 	output = strings.Join(strings.Fields(output), " ") + " "
 	line = strings.Join(strings.Fields(line), " ")
-	if strings.HasPrefix(line, "{") {
+	if isJSON := strings.Contains(line, `":`); isJSON {
 		pattern := cartID.ReplaceAllLiteralString(regexp.QuoteMeta(line), cartID.String())
 		return regexp.MustCompile(strings.ReplaceAll(pattern, "…", ".*")).MatchString(output)
 	}
