@@ -7,14 +7,18 @@
 //
 // # When the limit applies
 //
-// A server that has merely become slower shows a delay too, and holding calls back would not help it. But its delay jumps and
-// stays, whereas a queue keeps growing. The limit therefore applies only after the delay has risen several times in a row, or once
-// calls are lost anyway. It ends when no call has had to wait for a while, or when a server that had only stalled
-// responds again.
+// The limit applies after the delay has risen several times in a row, or once calls are lost anyway (trend.go). The delay must
+// also exceed the usual variation of the response times (baseline.go).
 //
-// Meanwhile, each window scales the calls in flight by the ratio of the wanted response time to the actual one (Little's law).
-// Adding one call after each good window makes several nodes converge on equal shares. A delay that no limit reduces becomes part
-// of the base.
+// Each window then scales the calls in flight by the ratio of the wanted response time to the actual one (Little's law).
+// Adding one call after each good window makes several nodes converge on equal shares.
+//
+// # When it ends
+//
+// A server that is only getting slower looks like a growing queue until it gets fewer calls. So each cut is a trial, and a limit
+// that makes nothing faster ends (trial.go). The remaining delay then no longer counts as a queue.
+//
+// The limit also ends when no call has had to wait for a while, or when a server that had only stalled responds again.
 //
 // Limiters in the style of TCP Vegas, such as that of failsafe-go, move by a call or two per window and tolerate several queued
 // calls each. That is too slow for a server with four workers, and too much once several nodes share it.

@@ -1,9 +1,6 @@
 package adaptive
 
-import (
-	"maps"
-	"time"
-)
+import "time"
 
 const (
 	// maxTolerance is the queue delay that the limit allows. A short queue keeps the server's workers busy.
@@ -11,9 +8,6 @@ const (
 
 	// The first responses may have queued already. Halving the limit now and then reveals faster ones.
 	probeEvery   = 6 * time.Second
-	safeFor      = 4 * time.Second
-	usualFor     = 20 * time.Second
-	rebaseAfter  = 8 * time.Second  // of a delay above the tolerance
 	releaseAfter = 10 * time.Second // without a call that had to wait
 )
 
@@ -32,10 +26,14 @@ type Sample struct {
 
 // Limit is the number of calls that may be in flight. It is not safe for concurrent use.
 type Limit struct {
-	opts   Options
-	bases  map[string]time.Duration // by kind
-	window window
-	delay  time.Duration // of the previous window
+	opts      Options
+	baselines baselines
+	window    window
+	delay     time.Duration // of the previous window
+
+	// slowdown is the part of the response time beyond the base that a trial could not reduce. It is no queue.
+	slowdown time.Duration
+	trial    *trial // nil unless a cut is being tested
 
 	trend     trend
 	resumedAt time.Time // when the latest stall ended
@@ -53,13 +51,11 @@ type Limit struct {
 	stalled  bool // it applies only because the server has stopped responding
 	neededAt time.Time
 	probedAt time.Time
-	goodAt   time.Time                // when the delay was last tolerable
-	fastest  map[string]time.Duration // since goodAt, by kind
 }
 
 // New returns a limit of o.Max.
 func New(o Options) *Limit {
-	return &Limit{opts: o, bases: make(map[string]time.Duration), fastest: make(map[string]time.Duration)}
+	return &Limit{opts: o, baselines: make(baselines)}
 }
 
 // Value returns the limit, and whether the server's queue has lowered it.
@@ -83,7 +79,8 @@ func (l *Limit) Exhausted(now time.Time) {
 
 // Expected returns how long a call takes without a queue, and with the queue that the limit allows.
 func (l *Limit) Expected(kind string) (least, most time.Duration) {
-	return l.bases[kind], l.bases[kind] + l.tolerance()
+	least = l.baselines[kind].base + l.slowdown
+	return least, least + l.tolerance()
 }
 
 // Delayed reports whether the latest responses suggest a queue, even if the limit does not apply yet.
@@ -92,8 +89,8 @@ func (l *Limit) Delayed() bool { return l.delay > l.tolerance()/2 }
 // tolerance leaves the slowest kind of call a margin before its timeout.
 func (l *Limit) tolerance() time.Duration {
 	tolerance := maxTolerance
-	for _, base := range l.bases {
-		tolerance = min(tolerance, (l.opts.Timeout-base)/3)
+	for _, b := range l.baselines {
+		tolerance = min(tolerance, (l.opts.Timeout-b.base-l.slowdown)/3)
 	}
 	return max(tolerance, maxTolerance/4)
 }
@@ -105,122 +102,159 @@ func (l *Limit) Record(now time.Time, s Sample) {
 	if stale {
 		*w = newWindow(now)
 	}
-	if s.Took >= l.opts.Timeout {
-		w.timeouts++
-	} else {
+
+	timedOut := s.Took >= l.opts.Timeout
+	if !timedOut {
 		l.learn(s)
 	}
-	w.add(now, s)
-	if w.complete(now) {
+	if l.trial != nil {
+		l.trial.add(now, s, timedOut)
+	}
+	w.add(now, s, timedOut)
+	if s.Took >= l.baselines.slowestLatest()/50 {
+		w.costly++
+	}
+
+	if w.complete(now, l.opts.Timeout) {
 		l.conclude(now)
 		*w = newWindow(now)
 	}
 }
 
-// learn updates the fastest responses.
+// learn updates the baseline of the sample's kind.
 func (l *Limit) learn(s Sample) {
-	base, known := l.bases[s.Kind]
-	if s.Took < base-maxTolerance/4 {
+	b, known := l.baselines[s.Kind]
+	if !known {
+		l.baselines[s.Kind] = baseline{base: l.firstBase(s), latest: s.Took}
+		return
+	}
+
+	if s.Took < b.base-max(maxTolerance/4, b.jitter) {
 		l.window.improved = true
 	}
-	lower(l.bases, s.Kind, s.Took)
-	lower(l.fastest, s.Kind, s.Took)
-	if !known && l.delay > l.tolerance()/3 { // the call has probably queued, so another kind is the better guess
-		for _, base := range l.bases {
-			lower(l.bases, s.Kind, base)
-		}
-	}
+	b.add(s.Took)
+	l.baselines[s.Kind] = b
 }
 
-func lower(minima map[string]time.Duration, kind string, d time.Duration) {
-	if least, known := minima[kind]; !known || d < least {
-		minima[kind] = d
+// firstBase returns the base of a new kind.
+func (l *Limit) firstBase(s Sample) time.Duration {
+	base := s.Took
+	if l.delay > l.tolerance()/3 { // the call has probably queued, so another kind is the better guess
+		for _, other := range l.baselines {
+			base = min(base, other.base)
+		}
 	}
+	return base
 }
 
 // conclude applies the window that has just ended.
 func (l *Limit) conclude(now time.Time) {
 	w := &l.window
 	_, lowered := l.Value(now)
-	delay, bias := w.queueDelay(l.bases)
-	w.delay = delay
-	if lowered { // the bias would leave workers idle; before that, a growing queue also makes the responses vary
-		w.delay -= bias
+
+	excess := w.excess(l.baselines)
+	l.slowdown = min(l.slowdown, excess.mean())
+	w.delay = max(0, excess.least-l.slowdown)
+	if lowered {
+		// If costs vary, even the cheapest of a few calls costs more than the base. That bias would leave workers idle.
+		bias := (excess.mean() - excess.least) / time.Duration(excess.count)
+		w.delay = max(0, w.delay-bias)
 		w.delay = min(w.delay, l.beyondUsual(now))
 	}
+	l.updateSafe(now, excess.least)
+	l.updateUsual(now, excess.least)
+	w.lasting = min(w.delay, l.delay)
 	l.delay = w.delay
 	l.trend.add(now, w, l.tolerance()/3)
-	l.updateSafe(now, delay)
-	l.updateUsual(now, delay)
-	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
-	if tolerable || !lowered {
-		l.goodAt = now
-		clear(l.fastest)
-	}
+
 	switch {
-	case !lowered && l.isQueuing():
-		recurring := now.Sub(l.neededAt) <= releaseAfter
-		l.stalled = w.allTimedOut() && !l.trend.piledUp(w) && !recurring
-		l.neededAt = now
-		l.probedAt = now
-		l.set(max(l.safe, w.inFlightFor(l.tolerance())))
-	case !lowered:
-	case l.stalled && w.timeouts == 0:
-		l.limit = 0
-		l.resumedAt = now
-		l.trend = trend{}
-	case tolerable:
-		l.explore(now)
-	case now.Sub(l.goodAt) < rebaseAfter:
-		l.set(min(l.limit, max(l.safe, w.inFlightFor(l.tolerance()/2))))
+	case lowered:
+		l.adjust(now)
+	case l.isQueuing():
+		l.begin(now)
 	default:
-		maps.Copy(l.bases, l.fastest)
-		l.goodAt = now
-		clear(l.fastest)
+		l.trial = nil
 	}
 }
 
-func (l *Limit) updateSafe(now time.Time, delay time.Duration) {
+// begin makes the limit apply.
+func (l *Limit) begin(now time.Time) {
 	w := &l.window
-	if w.improved || w.allTimedOut() {
-		l.safe = 0
+	recurring := now.Sub(l.neededAt) <= releaseAfter
+	l.stalled = w.allTimedOut() && !l.trend.piledUp(w) && !recurring
+	if l.trend.piledUp(w) { // the slowdown may have been the start of this queue
+		w.delay += l.slowdown
+		l.slowdown = 0
+	}
+
+	l.neededAt = now
+	l.probedAt = now
+	l.set(max(l.safe, w.inFlightFor(l.tolerance())))
+
+	l.trial = newTrial(now, w)
+	l.trial.first = true
+}
+
+func (l *Limit) end() {
+	l.limit = 0
+	l.trend = trend{}
+}
+
+// adjust changes or ends a limit that applies.
+func (l *Limit) adjust(now time.Time) {
+	w := &l.window
+	if l.stalled && w.timeouts == 0 {
+		l.end()
+		l.resumedAt = now
 		return
 	}
-	if now.Sub(l.safeAt) > safeFor {
-		l.safe = 0
+	if futile := l.judgeTrial(now); futile {
+		return
 	}
-	if delay <= l.tolerance()/4 {
-		l.safe = int(w.meanInFlight())
-		l.safeAt = now
+
+	tolerable := w.delay <= l.tolerance() && !w.allTimedOut()
+	if tolerable {
+		l.trial = nil
+		l.explore(now)
+		return
 	}
+
+	if l.trial == nil {
+		l.trial = newTrial(now, w)
+	}
+	l.set(min(l.limit, max(l.safe, w.inFlightFor(l.tolerance()/2))))
 }
 
-func (l *Limit) updateUsual(now time.Time, delay time.Duration) {
-	w := &l.window
-	noQueue := delay <= l.tolerance()/4 && w.timeouts == 0
-	if noQueue && w.hasCheapCall() {
-		l.usual = w.meanTook()
-		l.usualAt = now
+// judgeTrial applies the verdict of the trial, if there is one. If the first cut was futile, the limit ends at once. After a later
+// one, it rises step by step, because the queue that it has shortened before may still be there.
+func (l *Limit) judgeTrial(now time.Time) (futile bool) {
+	t := l.trial
+	if t == nil || l.window.allTimedOut() {
+		l.trial = nil
+		return false
 	}
-}
 
-// sawCheapCall reports whether usual is current. No probe could then find a much lower base.
-func (l *Limit) sawCheapCall(now time.Time) bool { return now.Sub(l.usualAt) <= usualFor }
-
-// beyondUsual returns an upper bound for the window's queue delay.
-func (l *Limit) beyondUsual(now time.Time) time.Duration {
-	mean := l.window.meanTook()
-	if !l.sawCheapCall(now) {
-		return mean
+	v, ok := t.judge(now, l.baselines)
+	if !ok {
+		return false
 	}
-	return max(0, mean-l.usual)
+
+	l.trial = nil
+	if v.futile {
+		l.slowdown = v.excess
+	}
+	if v.futile && t.first {
+		l.end()
+	}
+	return v.futile
 }
 
 // explore raises the limit after a window with a tolerable delay, unless it is time to look for a lower base.
 func (l *Limit) explore(now time.Time) {
 	w := &l.window
 	noQueue := w.delay <= l.tolerance()/4
-	probeDue := now.Sub(l.probedAt) >= probeEvery && !noQueue && !l.sawCheapCall(now)
+	mayHideLowerBase := !noQueue && w.delay > w.jitter(l.baselines) && !l.sawCheapCall(now)
+	probeDue := now.Sub(l.probedAt) >= probeEvery && mayHideLowerBase
 	switch {
 	case w.improved, probeDue:
 		l.probedAt = now
@@ -241,6 +275,8 @@ func (l *Limit) isQueuing() bool {
 	if w.allTimedOut() && w.samples >= minSamples {
 		return true
 	}
-	long := w.delay > 2*l.tolerance()
+
+	noise := min(3*w.jitter(l.baselines), l.opts.Timeout/2) // the delay that a run of expensive calls can explain
+	long := w.delay > 2*l.tolerance() && w.lasting >= noise
 	return long && (l.trend.growing(w) || w.exhausted)
 }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A window ends after minWindow if it has minSamples, and otherwise after maxWindow.
+// A window ends after minWindow if it has minSamples costly calls. Otherwise it ends after maxWindow or half of the timeout,
+// whichever is longer.
 const (
 	minWindow, maxWindow = 400 * time.Millisecond, 2 * time.Second
 	minSamples           = 4
@@ -16,6 +17,7 @@ type window struct {
 	began       time.Time
 	latestStart time.Time // of the call that ended last
 	samples     int
+	costly      int // samples that took more than a tiny part of the slowest kind's time
 	timeouts    int
 	inFlight    int
 	took        time.Duration
@@ -23,7 +25,9 @@ type window struct {
 	improved    bool // a response was much faster than its base
 	exhausted   bool // a call had to wait
 
-	delay time.Duration // set when it ends
+	// These are set when it ends.
+	delay   time.Duration
+	lasting time.Duration // the part of delay that the previous window had too
 }
 
 type durations struct {
@@ -35,8 +39,11 @@ func (d durations) mean() time.Duration { return d.sum / time.Duration(d.count) 
 
 func newWindow(now time.Time) window { return window{began: now, kinds: make(map[string]durations)} }
 
-func (w *window) add(now time.Time, s Sample) {
+func (w *window) add(now time.Time, s Sample, timedOut bool) {
 	w.samples++
+	if timedOut {
+		w.timeouts++
+	}
 	w.latestStart = now.Add(-s.Took)
 	w.inFlight += s.InFlight
 	w.took += s.Took
@@ -50,30 +57,38 @@ func (w *window) add(now time.Time, s Sample) {
 	w.kinds[s.Kind] = d
 }
 
-func (w *window) complete(now time.Time) bool {
-	if w.samples >= minSamples {
+func (w *window) complete(now time.Time, timeout time.Duration) bool {
+	if w.costly >= minSamples {
 		return now.Sub(w.began) >= minWindow
 	}
-	return now.Sub(w.began) >= maxWindow
+	return now.Sub(w.began) >= max(maxWindow, timeout/2)
 }
 
-// queueDelay estimates the delay that all calls had in common. It ignores a kind that takes almost no time, because the server
-// may answer that without queuing.
-//
-// If costs vary, even the cheapest of a few calls costs more than the base. bias estimates that part of the delay.
-func (w *window) queueDelay(bases map[string]time.Duration) (delay, bias time.Duration) {
-	mean := w.meanTook()
+// isTrivial reports whether calls took almost no time, compared with the window. The server may answer those without queuing.
+func (w *window) isTrivial(d durations) bool { return d.mean() < w.meanTook()/10 }
+
+// excess returns by how much the calls exceeded their bases. It ignores trivial kinds.
+func (w *window) excess(all baselines) durations {
 	excess := durations{least: math.MaxInt64}
 	for kind, d := range w.kinds {
-		if d.mean() < mean/10 {
+		if w.isTrivial(d) {
 			continue
 		}
+
+		base := all[kind].base
 		excess.count += d.count
-		excess.sum += d.sum - time.Duration(d.count)*bases[kind]
-		excess.least = min(excess.least, d.least-bases[kind])
+		excess.sum += d.sum - time.Duration(d.count)*base
+		excess.least = min(excess.least, d.least-base)
 	}
-	count := time.Duration(excess.count)
-	return excess.least, min(excess.least, (excess.sum/count-excess.least)/count)
+	return excess
+}
+
+// jitter returns the largest jitter of the window's kinds.
+func (w *window) jitter(all baselines) (jitter time.Duration) {
+	for kind := range w.kinds {
+		jitter = max(jitter, all[kind].jitter)
+	}
+	return jitter
 }
 
 // hasCheapCall reports whether a call took almost no time, compared with the others of its kind.
