@@ -367,9 +367,9 @@ bench-outage: ## measure adds in three regions while one has no database, in ROU
 
 bench-shop: ROUNDS = 1
 bench-shop: DURATION ?= 50s
-bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,proxy,closed,open,calm,verify,cost; PICTURE= names an SVG file to write (Linux, Caddy, PostgreSQL)
+bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkShop$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.only '$(ONLY)' \
-		$(SHOPPERS:%=-bench.shoppers %) $(DELAY:%=-bench.delay %) $(if $(PICTURE),-bench.picture $(abspath $(PICTURE)))
+		$(ALSO:%=-bench.also %) $(SHOPPERS:%=-bench.shoppers %) $(DELAY:%=-bench.delay %) $(if $(PICTURE),-bench.picture $(abspath $(PICTURE)))
 
 bench-scale: ROUNDS = 5
 bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 10,000, in ROUNDS (5) rounds: startup, idle cost, healing, audit (Linux, PostgreSQL)

@@ -76,6 +76,10 @@ func (res *results) record(m measurement, value float64) { res.recordFor(build{}
 
 // recordFor adds a value to the column of a build.
 func (res *results) recordFor(of build, m measurement, value float64) {
+	if of.isExtra {
+		m = measurement{name: m.name + " (" + of.name + ")", unit: m.unit}
+	}
+
 	row := res.row(m)
 	if of.isBaseline {
 		row.ofRelease = append(row.ofRelease, value)

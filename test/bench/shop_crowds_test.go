@@ -38,7 +38,7 @@ type shopCrowd struct {
 }
 
 // crowdGoals are targets. 0 means none.
-type crowdGoals struct{ orderPercent, pageSeconds, totalPercent float64 }
+type crowdGoals struct{ orderPercent, pageSeconds, totalPercent, webhookSeconds float64 }
 
 var (
 	keepsSelling  = crowdGoals{orderPercent: 95, pageSeconds: 1.5}
@@ -55,6 +55,8 @@ var shopCrowds = []shopCrowd{
 	{"catalog", "catalog endpoint", usualRate, smallPool, nil, (*shopSite).startNodeWithCatalog, keepsSelling},
 	{"checks", "backlog of payment checks", usualRate, smallPool, (*shopSite).preparePaymentChecks, (*shopSite).startNode, keepsSelling},
 	{"webhooks", "backlog of webhooks", usualRate, smallPool, (*shopSite).prepareWebhooks, (*shopSite).startNode, keepsSelling},
+	{"slowing", "back end with room slows down", 3, slowingPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, totalPercent: 95}},
+	{"receiver", "slow receiver with room", usualRate, slowOrdersPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, webhookSeconds: 5}},
 }
 
 func crowdOnOneNode(rate int, goals crowdGoals) shopCrowd {
@@ -179,6 +181,10 @@ func (res *results) recordCrowd(r *crowdRun) {
 	add(measurement{name: "buyers with an order", unit: "%", floor: r.goals.orderPercent}, 100*orders/float64(visits.Buyers))
 	add(measurement{name: "wait of the shop's pages, p90", unit: " s", limit: r.goals.pageSeconds}, harness.Milliseconds(r.pageWaits, 90)/1000)
 	add(measurement{name: "adds with a total", unit: "%", floor: r.goals.totalPercent}, 100*float64(visits.AddsWithTotal)/float64(visits.Adds))
+	if goal := r.goals.webhookSeconds; goal > 0 {
+		waits := r.site.backEnd.awaitOrders(r.site.tb, len(r.result.Sales))
+		add(measurement{name: "wait of a paid order in the node, p95", unit: " s", limit: goal}, harness.Milliseconds(waits, 95)/1000)
+	}
 }
 
 func (r *crowdRun) details() []string {

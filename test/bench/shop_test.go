@@ -15,13 +15,15 @@ import (
 
 var (
 	benchOnly    = flag.String("bench.only", "", "scenarios of BenchmarkShop, separated by commas (default: all)")
+	benchAlso    = flag.String("bench.also", "", "an older release that the crowds of BenchmarkShop also visit, such as 0.6.0")
 	benchPicture = flag.String("bench.picture", "", "SVG file to which BenchmarkShop draws orders against the crowd")
 )
 
-// build is one of the two programs that a scenario compares.
+// build is one of the programs that a scenario compares.
 type build struct {
 	name, program string
 	isBaseline    bool
+	isExtra       bool // its figures get rows of their own, without targets
 }
 
 // comparedBuilds returns this checkout and the latest release, in that order.
@@ -29,6 +31,19 @@ func comparedBuilds(b *testing.B) []build {
 	current, _ := harness.Build(b)
 	latest := released.Latest()
 	return []build{{name: "this build", program: current}, {name: latest.Version, program: latest.Program(b), isBaseline: true}}
+}
+
+// extraBuilds returns the release that -bench.also names, if any.
+func extraBuilds(b *testing.B) []build {
+	if *benchAlso == "" {
+		return nil
+	}
+
+	i := slices.IndexFunc(released.All, func(r released.Release) bool { return r.Version == *benchAlso })
+	if i < 0 {
+		b.Fatalf("there is no release %q", *benchAlso)
+	}
+	return []build{{name: *benchAlso, program: released.All[i].Program(b), isExtra: true}}
 }
 
 // busyScenarios use all of the machine, so they run one after another.
@@ -50,7 +65,7 @@ func BenchmarkShop(b *testing.B) {
 		b.Skip("takes minutes; use make bench-shop")
 	}
 	selected := selectedScenarios(b)
-	builds := comparedBuilds(b)
+	builds := append(comparedBuilds(b), extraBuilds(b)...)
 	res := results{baselineName: released.Latest().Version}
 	defer res.print()
 
