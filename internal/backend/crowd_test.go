@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/api"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/testutil"
@@ -46,6 +48,7 @@ type crowdRun struct {
 	clients []*Quotes
 	carts   [progresses]*rules.View
 	running sync.WaitGroup
+	poisson bool // shoppers arrive independently, and therefore in bursts
 
 	quotes, lost, buyers, orders atomic.Int64
 
@@ -54,7 +57,9 @@ type crowdRun struct {
 	pages  []time.Duration // how long each waited for a worker
 }
 
-func (c crowd) start(t *testing.T) *crowdRun {
+func (c crowd) start(t *testing.T) *crowdRun { return c.startWithLimit(t, 0) }
+
+func (c crowd) startWithLimit(t *testing.T, concurrency int) *crowdRun {
 	r := &crowdRun{crowd: c, t: t, began: time.Now(), busy: make(chan struct{}, c.workers), random: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
 	shop := newShop(t, func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
@@ -62,7 +67,11 @@ func (c crowd) start(t *testing.T) *crowdRun {
 		_, _ = io.WriteString(w, "{}")
 	})
 	for range cmp.Or(c.nodes, 1) {
-		r.clients = append(r.clients, shop.quotes())
+		o := shop.options()
+		o.QuoteConcurrency = concurrency
+		client := NewQuotes(o, api.CartJSON)
+		t.Cleanup(client.Close)
+		r.clients = append(r.clients, client)
 	}
 	for at := range progresses {
 		r.carts[at] = cartAt(t, at)
@@ -133,12 +142,21 @@ func (r *crowdRun) viewPage() {
 	r.pages = append(r.pages, time.Since(began))
 }
 
+func (r *crowdRun) nextArrival() time.Duration {
+	luck := r.luck()
+	gap := 2 * luck
+	if r.poisson {
+		gap = -math.Log(1 - luck)
+	}
+	return time.Duration(gap / r.perSecond * float64(time.Second))
+}
+
 // run sends shoppers at irregular intervals for d, and waits for them.
 func (r *crowdRun) run(d time.Duration) {
 	for i := range int(r.perSecond * d.Seconds()) {
 		r.running.Go(func() { r.visit(i%4 == 0) })
 		r.running.Go(r.viewPage)
-		time.Sleep(time.Duration(2 * r.luck() / r.perSecond * float64(time.Second)))
+		time.Sleep(r.nextArrival())
 	}
 	r.running.Wait()
 	slices.Sort(r.pages)

@@ -44,7 +44,7 @@ type displayQueue struct {
 	endpoint *endpoint
 
 	mu       sync.Mutex
-	limit    *adaptive.Limit
+	limit    *adaptive.Limit // under a fixed limit, it only predicts response times
 	inFlight int
 	waiting  [progresses][]*permit // oldest first
 	shedAt   time.Time
@@ -86,7 +86,7 @@ func (q *displayQueue) acquire(ctx context.Context, at progress) (*permit, error
 		return nil, ctx.Err()
 	}
 	q.shedAt = time.Now()
-	if _, lowered := q.limit.Value(q.shedAt); lowered {
+	if _, lowered := q.limitLocked(q.shedAt); lowered {
 		q.heldAt = q.shedAt
 	}
 	return nil, q.endpoint.shed()
@@ -104,7 +104,7 @@ func (q *displayQueue) enqueue(p *permit) time.Duration {
 		q.trimLocked()
 	}
 	timeout := q.endpoint.opts.Timeout
-	_, lowered := q.limit.Value(now)
+	_, lowered := q.limitLocked(now)
 	least, most := q.limit.Expected(p.progress.String())
 	switch {
 	case !lowered:
@@ -113,6 +113,14 @@ func (q *displayQueue) enqueue(p *permit) time.Duration {
 		return max(timeout/4, timeout-most)
 	}
 	return max(timeout/4, timeout-least) // as long as it could have waited in the shop's own queue
+}
+
+// limitLocked returns the limit in force, and whether it is below the maximum.
+func (q *displayQueue) limitLocked(now time.Time) (limit int, lowered bool) {
+	if fixed := q.endpoint.opts.QuoteConcurrency; fixed > 0 {
+		return fixed, fixed < maxQuoteRequests
+	}
+	return q.limit.Value(now)
 }
 
 func (q *displayQueue) sheddingLocked(now time.Time) bool {
@@ -139,7 +147,7 @@ func (q *displayQueue) trimLocked() {
 // grantLocked grants permits up to the limit. A burst is served in order. Once calls are being shed, the newest goes first,
 // because it has the most time left.
 func (q *displayQueue) grantLocked(now time.Time) {
-	limit, _ := q.limit.Value(now)
+	limit, _ := q.limitLocked(now)
 	newestFirst := q.sheddingLocked(now)
 	for at := progresses - 1; at >= browsing; at-- {
 		for len(q.waiting[at]) > 0 && q.inFlight < limit {
@@ -175,9 +183,10 @@ func (q *displayQueue) release(p *permit, err error) {
 	q.grantLocked(now)
 }
 
-// lastHeld returns when a quote was last held back because of the shop's queue.
-func (q *displayQueue) lastHeld() time.Time {
+// stats returns the limit in force, and when a quote was last shed under a lowered limit.
+func (q *displayQueue) stats() (limit int, heldAt time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.heldAt
+	limit, _ = q.limitLocked(time.Now())
+	return limit, q.heldAt
 }

@@ -42,6 +42,9 @@ type Options struct {
 
 	// KeepLimits makes a [Catalog] keep the sales limit of a cached item that the shop no longer lists.
 	KeepLimits bool
+
+	// QuoteConcurrency fixes how many display quotes [Quotes] may have in flight. If it is zero, the limit adapts.
+	QuoteConcurrency int
 }
 
 // endpoint sends signed requests to one URL.

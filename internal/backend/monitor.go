@@ -24,7 +24,9 @@ type Stats struct {
 	LastError    error            // of the latest failed request, or nil
 	LastErrorAt  time.Time
 	FailingSince time.Time // zero if the latest request succeeded
-	LastHeld     time.Time // when a display quote was last shed because calls were queuing at the shop
+	LastHeld     time.Time // when a display quote was last shed under a lowered limit
+	Concurrency  int       // the current limit on display quotes in flight
+	LastBusy     time.Time // of the latest 429 or 503 that was part of a lasting series
 	LastWarning  error     // the latest fault in a response that was usable without the faulty part, or nil
 }
 
@@ -42,6 +44,7 @@ type monitor struct {
 	lastErrorAt  time.Time
 	failingSince time.Time
 	lastWarning  error
+	busy         busySeries
 
 	failureLog [causes]throttle
 	warningLog throttle
@@ -88,6 +91,7 @@ func (m *monitor) record(elapsed time.Duration, failure *Error) {
 	}
 	m.failures[failure.Cause]++
 	m.lastError, m.lastErrorAt = failure, time.Now()
+	m.busy.add(m.lastErrorAt, failure.StatusCode)
 	if m.failingSince.IsZero() {
 		m.failingSince = m.lastErrorAt
 	}
@@ -132,6 +136,7 @@ func (m *monitor) stats() Stats {
 	s := Stats{
 		Latencies: cart.Latencies{Count: m.requests, Sum: m.elapsed}, Errors: make(map[string]int64), Shed: m.failures[Overload],
 		LastError: m.lastError, LastErrorAt: m.lastErrorAt, FailingSince: m.failingSince, LastWarning: m.lastWarning,
+		LastBusy: m.busy.confirmedAt,
 	}
 	for i, bound := range latencyBounds {
 		s.Latencies.Classes = append(s.Latencies.Classes, cart.LatencyClass{UpTo: bound, Count: m.within[i]})

@@ -20,6 +20,9 @@ const (
 	maxQuoteCalls    = 512 // in flight or waiting
 )
 
+// MaxQuoteConcurrency is the largest [Options.QuoteConcurrency].
+const MaxQuoteConcurrency = maxQuoteRequests
+
 // Quotes is the client of the shop's quote endpoint. It is safe for concurrent use.
 type Quotes struct {
 	endpoint *endpoint
@@ -60,7 +63,7 @@ func (q *Quotes) Close() {
 // Stats returns the current statistics.
 func (q *Quotes) Stats() Stats {
 	stats := q.endpoint.stats()
-	stats.LastHeld = q.display.lastHeld()
+	stats.Concurrency, stats.LastHeld = q.display.stats()
 	return stats
 }
 

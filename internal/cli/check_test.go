@@ -62,6 +62,8 @@ func TestCheckRejectsSameSettingsAsServe(t *testing.T) {
 		{args: "--catalog-url http://127.0.0.1:1 --products junk", wantText: "set only one"},
 		{args: "--catalog-url http://127.0.0.1:1 --catalog junk", wantText: "set only one"},
 		{args: "--products-stock", wantText: "--products-stock needs --products"},
+		{args: "--quote-concurrency -1", wantText: "from 1 to 64"},
+		{args: "--quote-concurrency 65", wantText: "from 1 to 64"},
 		{args: "--quote-timeout 0", wantText: "--quote-timeout"},
 		{args: "--quote-timeout 1m", wantText: "--quote-timeout"},
 		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", wantText: "--webhook-url is"},

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/cart/rules"
+	"cartd/internal/backend"
 	"cartd/internal/catalog"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
@@ -44,12 +45,18 @@ func (c *shopConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.PaymentURL, paymentURLFlag, "", "URL of the shop's payment endpoint, through which the node takes payments")
 	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout,
 		"how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
+	f.IntVar(&c.QuoteConcurrency, "quote-concurrency", 0, fmt.Sprintf(
+		"most display quotes that this node has in flight at --%s; the maximum of %d turns the limit off, and 0 adapts it",
+		quoteURLFlag, backend.MaxQuoteConcurrency))
 }
 
 func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) error {
 	switch {
 	case c.Timeout <= 0 || c.Timeout > maxQuoteTimeout:
 		return fmt.Errorf("--quote-timeout is %v; it must be positive and at most %v", c.Timeout, maxQuoteTimeout)
+	case c.QuoteConcurrency < 0 || c.QuoteConcurrency > backend.MaxQuoteConcurrency:
+		return fmt.Errorf("--quote-concurrency is %d; it must be from 1 to %d, or 0 to adapt to the back end",
+			c.QuoteConcurrency, backend.MaxQuoteConcurrency)
 	case c.CatalogURL != "" && catalog.file() != "":
 		return fmt.Errorf("--%s and --%s are both a source of prices; set only one of them", catalogURLFlag, catalog.source().Flag())
 	}

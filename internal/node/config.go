@@ -74,6 +74,8 @@ type Shop struct {
 	QuoteURL   string        // may contain a secret, so never log it
 	Timeout    time.Duration // for each request to those two
 
+	QuoteConcurrency int // the limit on display quotes in flight; it adapts if zero
+
 	PaymentURL string         // may contain a secret, so never log it
 	AllowHTTP  loopback.Hosts // whose payment pages need no TLS
 

@@ -25,7 +25,10 @@ type pricing struct {
 func (n *Node) connectShop(o *cart.Options) {
 	c, p := n.config.Shop, &n.pricing
 	options := func(url string) backend.Options {
-		return backend.Options{URL: url, Secrets: n.shopSecrets, Timeout: c.Timeout, Logger: n.log, KeepLimits: n.config.KeepPrices}
+		return backend.Options{
+			URL: url, Secrets: n.shopSecrets, Timeout: c.Timeout, Logger: n.log,
+			KeepLimits: n.config.KeepPrices, QuoteConcurrency: c.QuoteConcurrency,
+		}
 	}
 	var flags []string
 	if c.CatalogURL != "" {
@@ -95,7 +98,12 @@ func (n *Node) pricingStatus(doc *status.Document) *status.Pricing {
 		report.Cache = &status.CatalogCache{Hits: s.Hits, Expired: s.Expired, Misses: s.Misses, Entries: s.Entries, Bytes: s.Bytes}
 	}
 	if p.shop != nil {
-		report.Endpoints = append(report.Endpoints, endpointStatus(doc, "quote", p.shop.Stats()))
+		s := p.shop.Stats()
+		e := endpointStatus(doc, "quote", s)
+		e.Concurrency = s.Concurrency
+		e.FixedConcurrency = n.config.Shop.QuoteConcurrency > 0
+		e.LastBusy = adjustToClock(doc, s.LastBusy)
+		report.Endpoints = append(report.Endpoints, e)
 	}
 	if client := n.payments.client; client != nil {
 		report.Endpoints = append(report.Endpoints, endpointStatus(doc, status.PaymentEndpoint, client.Stats()))

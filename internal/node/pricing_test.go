@@ -60,6 +60,7 @@ func TestShopSecretRotatesWithoutWebhooks(t *testing.T) {
 	defer shop.Close()
 	c := standaloneConfig(t)
 	c.Dev, c.Shop.CatalogURL, c.Shop.QuoteURL = true, shop.CatalogURL(), shop.QuoteURL()
+	c.Shop.QuoteConcurrency = 3
 	c.Checkout.WebhookSecretFile, c.Checkout.WebhookSecrets = filetest.New(t, otherSecret), mustParseSecrets(t, otherSecret)
 	n := mustStart(t, c)
 	if got := quoteNewCart(t, n, pricedMug); !strings.Contains(got, "pricing_unavailable") {
@@ -79,6 +80,7 @@ func TestShopSecretRotatesWithoutWebhooks(t *testing.T) {
 	for _, sample := range []string{
 		`cartd_shop_errors_total{cause="status",endpoint="quote"} 1`, `cartd_shop_request_duration_seconds_count{endpoint="quote"} 3`,
 		"cartd_quotes_total 3", "cartd_quotes_unavailable_total 1", "cartd_catalog_cache_entries 2", "cartd_payment_attempts_pending 0",
+		"cartd_quote_concurrency_limit 3",
 	} {
 		if !strings.Contains(w.Body.String(), "\n"+sample+"\n") {
 			t.Errorf("the metrics lack %s: %+v", sample, n.Status().Pricing)

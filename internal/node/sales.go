@@ -227,6 +227,9 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		report.Webhooks.Delivered, report.Webhooks.Failed = w.Delivered, w.Failed
 		report.Webhooks.DroppedOrders = status.Orders(w.DroppedOrders)
 		report.Webhooks.UnconfirmedOrders = status.Orders(w.UnconfirmedOrders)
+		if p := w.Paced; p != nil && time.Since(p.SentAt) <= time.Minute {
+			report.Webhooks.Pacing = status.Pacing{WaitSeconds: p.Wait.Seconds(), InFlight: p.InFlight}
+		}
 	}
 	return report
 }

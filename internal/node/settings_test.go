@@ -100,7 +100,7 @@ func TestSettingsCompareContentsAndConcealSecrets(t *testing.T) {
 // perNodeFlags are the flags of cartd serve in which nodes may differ.
 const perNodeFlags = `listen data-dir bind platform-env admin-listen tls-cert tls-key dev-host shop-page back-office-page
 	trusted-proxy trusted-hops client-ip-header proxy-protocol idle-timeout allow-http memory products-fallback database-fsync-elsewhere audit-rate
-	join gossip-listen link-listen advertise-host zone drain-time flush-time join-wan advertise-wan-host quote-timeout
+	join gossip-listen link-listen advertise-host zone drain-time flush-time join-wan advertise-wan-host quote-timeout quote-concurrency
 	rate-limit rate-burst client-streams daily-carts daily-bytes daily-payments ucp-platform
 	max-connections max-in-flight max-queue-delay max-streams log-requests otlp-endpoint`
 

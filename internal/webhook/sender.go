@@ -51,6 +51,14 @@ type Stats struct {
 	Delivered, Failed, GivenUp int64
 	DroppedOrders              task.Orders // answered with 410
 	UnconfirmedOrders          task.Orders // answered with a web page; Delivered includes them
+	Paced                      *PacedOrder // the latest, or nil
+}
+
+// PacedOrder describes a paid order that had to wait, because the receiver was busy with other events.
+type PacedOrder struct {
+	SentAt   time.Time
+	Wait     time.Duration
+	InFlight int // attempts at that time
 }
 
 // Sender delivers the events of an outbox. Several senders may share one outbox.
@@ -61,6 +69,7 @@ type Sender struct {
 
 	delivered, failed, givenUp        atomic.Int64
 	dropped, unconfirmed              orderCounter
+	paced                             atomic.Pointer[PacedOrder]
 	logFailure, logDropped, logOutbox rate.Sometimes
 }
 
@@ -80,7 +89,7 @@ func NewSender(opts Options) *Sender {
 
 // Stats returns the sender's counters. It is safe for concurrent use.
 func (s *Sender) Stats() Stats {
-	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load(), s.unconfirmed.load()}
+	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load(), s.unconfirmed.load(), s.paced.Load()}
 }
 
 // Run delivers events until ctx is done. It then aborts the attempts in flight and returns their events to the outbox.

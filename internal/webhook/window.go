@@ -16,6 +16,9 @@ const (
 	growthPerPoll = 8
 )
 
+// notableWait is how long a paid order must have waited for a free place to be reported.
+const notableWait = 5 * time.Second
+
 // window tracks the events that a sender has leased.
 type window struct {
 	*Sender
@@ -26,7 +29,8 @@ type window struct {
 	unsettled []sqlledger.Outcome
 	backlog   bool // more events may be due
 	limit     *adaptive.Limit
-	ceiling   int // of the attempts in flight, until the next poll
+	ceiling   int       // of the attempts in flight, until the next poll
+	hadRoomAt time.Time // when a lease last left a place free
 }
 
 // result describes a finished attempt.
@@ -38,6 +42,7 @@ type result struct {
 func newWindow(s *Sender) *window {
 	w := &window{
 		Sender:    s,
+		hadRoomAt: time.Now(),
 		abandoned: make(map[string]bool),
 		ended:     make(chan result, maxInFlight),
 		limit:     adaptive.New(adaptive.Options{Min: minInFlight, Max: maxInFlight, Timeout: responseTimeout}),
@@ -57,7 +62,10 @@ func (w *window) poll() {
 
 func (w *window) receive(r result) {
 	w.unsettled = append(w.unsettled, r.outcome)
-	if r.outcome.Delivered {
+
+	// A queue can outgrow the timeout. Only orders count, because a receiver that hangs on other events must still get its orders.
+	orderTimedOut := r.sample.Kind == string(sqlledger.Completed) && r.sample.Took >= responseTimeout
+	if r.outcome.Delivered || orderTimedOut {
 		w.limit.Record(time.Now(), r.sample)
 	}
 }
@@ -80,13 +88,27 @@ func (w *window) fill(ctx context.Context) error {
 		if e.Type == sqlledger.Abandoned {
 			w.abandoned[e.ID] = true
 		}
+		w.noteWait(now, e)
 		w.start(ctx, e)
+	}
+
+	if len(events) < free {
+		w.hadRoomAt = now
 	}
 	w.backlog = err == nil && (len(events) == free || len(w.abandoned) >= maxAbandoned)
 	if w.backlog {
 		w.limit.Exhausted(now)
 	}
 	return err
+}
+
+// noteWait records a paid order whose first attempt has waited long for a free place.
+func (w *window) noteWait(now time.Time, e sqlledger.Event) {
+	isNewOrder := e.Type == sqlledger.Completed && e.Tries == 0
+	wait := min(now.Sub(e.At), now.Sub(w.hadRoomAt)) // any earlier wait had another cause, such as an outage
+	if isNewOrder && wait >= notableWait {
+		w.paced.Store(&PacedOrder{SentAt: now, Wait: wait, InFlight: w.leased})
+	}
 }
 
 func (w *window) start(ctx context.Context, e sqlledger.Event) {
@@ -110,6 +132,7 @@ func (w *window) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 	if err := w.opts.Outbox.Settle(ctx, w.unsettled); err != nil {
+		w.hadRoomAt = time.Now() // orders are waiting for the ledger, not for the receiver
 		return err
 	}
 	w.leased -= len(w.unsettled)

@@ -96,6 +96,8 @@ var (
 	mShopErrors = describe("shop_errors_total", "Failed requests to the shop's endpoints, by cause.", "endpoint", "cause")
 	mShopShed   = describe("shop_shed_total",
 		"Calls that failed without a request because too many were waiting for the endpoint.", "endpoint")
+	mQuoteConcurrency = describe("quote_concurrency_limit",
+		"Display quotes that may be in flight at --quote-url: --quote-concurrency, or else the adaptive limit.")
 	mEndpointMissing = describe("shop_endpoint_missing",
 		"Whether another node has --catalog-url or --quote-url and this node does not, which blocks its checkouts.")
 	mCacheLookups = describe("catalog_cache_lookups_total",

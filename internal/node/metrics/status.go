@@ -242,6 +242,9 @@ func (e emitter) pricing(p *status.Pricing) {
 	for _, s := range p.Endpoints {
 		e.histogram(mShopLatency, s.Latencies, s.Name)
 		e.counter(mShopShed, float64(s.Shed), s.Name)
+		if s.Concurrency > 0 {
+			e.gauge(mQuoteConcurrency, float64(s.Concurrency))
+		}
 		for cause, n := range s.Errors {
 			e.counter(mShopErrors, float64(n), s.Name, cause)
 		}

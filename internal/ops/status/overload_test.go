@@ -32,9 +32,14 @@ func TestBottlenecksAreNotes(t *testing.T) {
 	held := func(ago time.Duration) *Pricing {
 		return &Pricing{Endpoints: []Endpoint{{Name: "quote", LastHeld: now.Add(-ago)}}}
 	}
+	quoting := func(e Endpoint) *Document { return &Document{Time: now, Pricing: &Pricing{Endpoints: []Endpoint{e}}} }
 	for want, doc := range map[string]*Document{
 		"have been queuing for 5s, and wait 2s": {Time: now, Overload: &Overload{QueuingSince: now.Add(-5 * time.Second), QueueDelay: 2}},
 		"back end is the bottleneck":            {Time: now, Pricing: held(time.Second)},
+		"in flight: 5, adaptive":                quoting(Endpoint{LastHeld: now, Concurrency: 5}),
+		"in flight: 2, fixed":                   quoting(Endpoint{LastHeld: now, Concurrency: 2, FixedConcurrency: true}),
+		"set a lower --quote-concurrency":       quoting(Endpoint{LastBusy: now, Concurrency: 64}),
+		"paid orders wait 12s":                  {Time: now, Checkout: &Checkout{Webhooks: Webhooks{Pacing: Pacing{WaitSeconds: 12, InFlight: 4}}}},
 	} {
 		if got := Judge(doc); len(got) != 1 || got[0].Level != OK || !strings.Contains(got[0].Says, want) {
 			t.Errorf("got %v, want a note with %q", got, want)

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -43,7 +44,12 @@ type Endpoint struct {
 	LastError    string    `json:"last_error,omitempty"`
 	LastErrorAt  time.Time `json:"last_error_at,omitzero"`
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the latest request succeeded
-	LastHeld     time.Time `json:"last_held,omitzero"`     // when a display quote was last shed because calls were queuing at the shop
+	LastHeld     time.Time `json:"last_held,omitzero"`     // when a display quote was last shed under a lowered limit
+
+	// For the quote endpoint only.
+	Concurrency      int       `json:"concurrency,omitempty"`       // the current limit on display quotes in flight
+	FixedConcurrency bool      `json:"fixed_concurrency,omitempty"` // set by --quote-concurrency
+	LastBusy         time.Time `json:"last_busy,omitzero"`          // of the latest 429 or 503 that was part of a lasting series
 
 	Latencies cart.Latencies `json:"-"`
 }
@@ -81,10 +87,7 @@ func (all *findings) pricing(doc *Document) {
 		all.add(OK, "shop", "nodes of an older release may open checkouts without asking the shop; finish the upgrade")
 	}
 	for _, e := range p.Endpoints {
-		if !e.LastHeld.IsZero() && doc.since(e.LastHeld) <= recentFailure { // OK, because restarting a node does no harm
-			all.add(OK, "shop", "the shop's back end is the bottleneck, so some carts show no total, and buyers go first; "+
-				"give it more workers, or speed up its quote endpoint")
-		}
+		all.quoteCapacity(doc, e)
 		switch {
 		case e.LastError == "" || doc.since(e.LastErrorAt) > recentFailure:
 		case !p.Sample && !e.FailingSince.IsZero() && e.LastErrorAt.Sub(e.FailingSince) >= transientLimit:
@@ -93,4 +96,29 @@ func (all *findings) pricing(doc *Document) {
 			all.add(OK, "shop", "%s request failed %s ago: %s", e.Name, doc.age(e.LastErrorAt), e.LastError)
 		}
 	}
+}
+
+// quoteCapacity adds notes about a back end that cannot take all quotes. They are OK, because restarting a node does no harm.
+func (all *findings) quoteCapacity(doc *Document, e Endpoint) {
+	isRecent := func(t time.Time) bool { return !t.IsZero() && doc.since(t) <= recentFailure }
+
+	if isRecent(e.LastHeld) {
+		all.add(OK, "shop", "the shop's back end is the bottleneck, so some carts show no total, and buyers go first; "+
+			"give it more workers, or speed up its quote endpoint%s", e.describeLimit())
+	}
+	if isRecent(e.LastBusy) {
+		all.add(OK, "shop", "the quote endpoint keeps answering 429 or 503; if it is overloaded, "+
+			"set a lower --quote-concurrency, so that buyers go first%s", e.describeLimit())
+	}
+}
+
+// describeLimit returns the end of a note, with the limit on display quotes.
+func (e Endpoint) describeLimit() string {
+	switch {
+	case e.Concurrency == 0: // an older release does not report it
+		return ""
+	case e.FixedConcurrency:
+		return fmt.Sprintf(" (limit on quotes in flight: %d, fixed by --quote-concurrency)", e.Concurrency)
+	}
+	return fmt.Sprintf(" (limit on quotes in flight: %d, adaptive)", e.Concurrency)
 }

@@ -18,6 +18,14 @@ type Webhooks struct {
 	Failed            int64  `json:"failed"`
 	DroppedOrders     Orders `json:"dropped_orders,omitzero"`     // answered with 410
 	UnconfirmedOrders Orders `json:"unconfirmed_orders,omitzero"` // answered with a web page and status 2xx
+
+	Pacing Pacing `json:"pacing,omitzero"`
+}
+
+// Pacing describes the latest paid order of the last minute that waited in this node, because the receiver was busy.
+type Pacing struct {
+	WaitSeconds float64 `json:"wait_seconds"`
+	InFlight    int     `json:"in_flight"` // deliveries at that time
 }
 
 // Orders counts checkout.completed webhooks.
@@ -38,6 +46,10 @@ func (all *findings) webhooks(doc *Document, w Webhooks) {
 	}
 	if w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
 		all.add(OK, "webhooks", "undelivered: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
+	}
+	if p := w.Pacing; p.WaitSeconds > 0 {
+		all.add(OK, "webhooks", "paid orders wait %.0fs for the receiver, which gets %d webhooks at a time; "+
+			"give it more workers, or let it respond before its slow work", p.WaitSeconds, p.InFlight)
 	}
 	if w.GivenUp > 0 {
 		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", w.GivenUp)

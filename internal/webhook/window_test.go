@@ -1,0 +1,79 @@
+package webhook
+
+import (
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart/checkout/ledgertest"
+	"cartd/internal/testutil"
+)
+
+func isOrder(r *http.Request) bool {
+	return strings.HasPrefix(r.Header.Get("Webhook-Id"), "checkout_completed")
+}
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+// sell completes orders at random, two a second, and returns the p95 of their waits for a first attempt.
+func (w *world) sell(orders int) time.Duration {
+	random := testutil.Rand(w.TB)
+	paidAt := make(map[string]time.Time)
+	for range orders {
+		sold := w.Buy(ledgertest.Fresh(""))
+		paidAt["checkout_completed_"+sold.Row.ID.String()] = time.Now()
+		testutil.Sleep(seconds(random.ExpFloat64() / 2))
+	}
+	for len(w.after(responseTimeout)) > 0 {
+		w.Log("orders are still undelivered")
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var waits []time.Duration
+	for id, at := range paidAt {
+		waits = append(waits, w.tries[id][0].Sub(at))
+	}
+	slices.Sort(waits)
+	return waits[orders*95/100]
+}
+
+func TestSlowReceiverWithRoomGetsOrdersAtOnce(t *testing.T) {
+	random := testutil.Rand(t)
+	inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
+		if isOrder(r) {
+			time.Sleep(seconds(min(12, 5*math.Exp(0.4*random.NormFloat64()))))
+		}
+	}, func(w *world) {
+		w.start()
+		if wait := w.sell(260); wait > 5*time.Second {
+			t.Errorf("orders waited %v at the p95", wait)
+		}
+	})
+}
+
+func TestWaitingOrdersAreReported(t *testing.T) {
+	for workers, want := range map[int]bool{4: true, maxInFlight: false} {
+		var busy chan struct{}
+		inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
+			if isOrder(r) {
+				busy <- struct{}{}
+				time.Sleep(500 * time.Millisecond)
+				<-busy
+			}
+		}, func(w *world) {
+			busy = make(chan struct{}, workers)
+			for range 100 {
+				w.Buy(ledgertest.Fresh(""))
+			}
+			testutil.Sleep(time.Hour) // the node is down, which is not the receiver's fault
+
+			s, _ := w.start()
+			w.Equal("undelivered", len(w.after(20*time.Second)), 0)
+			w.Equal("reported", s.Stats().Paced != nil, want)
+		})
+	}
+}
