@@ -468,7 +468,7 @@ groups:
           severity: warning
         annotations:
           summary: "Staff must decide on a refund"
-          description: "{{ $labels.refunds }} payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+          description: "{{ $labels.refunds }} payments have no order in the ledger. Refund each at the provider, unless this payment paid for one of your orders."
           runbook_url: docs/operations.md#a-refund-is-withheld
 
       - alert: CartdLedgerDown

@@ -326,7 +326,7 @@ tests:
           - exp_labels: {severity: warning, refunds: "1"}
             exp_annotations:
               summary: "Staff must decide on a refund"
-              description: "1 payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+              description: "1 payments have no order in the ledger. Refund each at the provider, unless this payment paid for one of your orders."
               runbook_url: docs/operations.md#a-refund-is-withheld
       - eval_time: 15m
         alertname: CartdRefundWithheld
@@ -334,7 +334,7 @@ tests:
           - exp_labels: {severity: warning, refunds: "2"}
             exp_annotations:
               summary: "Staff must decide on a refund"
-              description: "2 payments have no order in the ledger. Refund each at the provider, unless its order was delivered."
+              description: "2 payments have no order in the ledger. Refund each at the provider, unless this payment paid for one of your orders."
               runbook_url: docs/operations.md#a-refund-is-withheld
       - {eval_time: 21m, alertname: CartdRefundWithheld, exp_alerts: []}
 

@@ -135,7 +135,7 @@ func figures(t *testing.T) []figure {
 		{"payment call always gets {10 s}", "internal/engine/payment", "CallTimeout"},
 		{"the oldest has waited {5 minutes}", "internal/ops/status", "lateRefund"},
 		{"keep trying, at least every {10 minutes}", "internal/engine/watch", "MaxInterval"},
-		{"listing a payment after {30 days}", "internal/engine/payment", "ReviewPeriod"},
+		{"listing a payment after {30 days}", "internal/engine/watch", "ReviewPeriod"},
 		{"keeps its units for only {7 days}", "cart/checkout", "LatePayment"},
 		{"in a copy that is over {7 days}", "cart/checkout", "LatePayment"},
 		{"get a summary every {10 s}", "internal/engine/overload", "summaryInterval"},

@@ -53,6 +53,10 @@ var slowPaymentFaults = []fault{
 		`args["late"] = checkout.Retention.Milliseconds()`, "refunded-order",
 	},
 	{
+		"a second charge that is withheld for its age", "cart/checkout/sqlledger/refunds.go", "withheld := ",
+		`args["reviewed"] = int64(0)`, "second-charge",
+	},
+	{
 		"a late sale that ignores its limit", "cart/checkout/sqlledger/close.go", "t.addClaims(s, args, ifUndecided)",
 		`args["lapsed"] = int64(0)`, "holds",
 	},

@@ -27,7 +27,7 @@ type checker struct {
 	stale    bool // the checker has waited since it read the checkout
 
 	replies      map[int]Reply // the latest for each attempt
-	reviewIsOver bool          // a withheld refund has been reported for ReviewPeriod
+	reviewIsOver bool          // a withheld refund has been reported for watch.ReviewPeriod
 }
 
 // newChecker reads a checkout with the caller's rights. It returns the checker even with an error.

@@ -235,7 +235,7 @@ func TestRefundIsWithheld(t *testing.T) {
 				w.staffCancels(o)
 				lose(w, o)
 				w.until(time.Minute)
-				w.skip(payment.ReviewPeriod - time.Hour)
+				w.skip(watch.ReviewPeriod - time.Hour)
 				w.equal("watches", w.watches(), watch.Stats{Live: 1, Withheld: 1})
 				w.skip(time.Hour)
 				w.wantNoWatches()

@@ -16,6 +16,8 @@ const (
 	transfer = "transfer" // stays open after a cancellation
 	invoice  = "invoice"  // is paid at once, and the endpoint keeps no record of a refund
 	refused  = "refused"  // is not created
+
+	trustedDebit = "trusted debit" // is reported as paid while it is processing, except to a refund
 )
 
 // attemptID identifies a payment attempt.
@@ -105,6 +107,8 @@ func (p *provider) createLocked(id attemptID, call payment.Call) {
 func (c *charge) act(action payment.Action) payment.State {
 	cancelsPage := action == payment.Cancel && c.state == payment.Open
 	switch {
+	case c.method == trustedDebit && c.state == payment.Processing && action != payment.Refund:
+		return payment.Paid
 	case action == payment.Status && c.state == payment.Open && c.approved:
 		c.capture()
 	case cancelsPage && c.method == wallet, action == payment.Refund && c.method == invoice:
@@ -186,5 +190,6 @@ func move(from, to payment.State) func(*charge) {
 var (
 	decline      = move(payment.Open, payment.Failed)
 	succeed      = move(payment.Processing, payment.Paid)
+	bounce       = move(payment.Processing, payment.Failed)
 	succeedLater = move(payment.Failed, payment.Paid) // some providers reverse a failure, and notify the shop
 )

@@ -93,9 +93,10 @@ func (m *weeks) run(t *testing.T) {
 	m.audit()
 }
 
-// pay opens a checkout of some cart, and pays with some method.
-func (m *weeks) pay() {
-	b := pick(m.r, m.baskets[:]...)
+func (m *weeks) pay() { m.payFor(pick(m.r, m.baskets[:]...)) }
+
+// payFor opens a checkout of a cart, and pays with some method.
+func (m *weeks) payFor(b basket) {
 	if m.r.IntN(3) == 0 {
 		m.addTo(b)
 	}
@@ -119,7 +120,7 @@ func (m *weeks) pay() {
 	if result.Started {
 		c := result.Checkout
 		m.payments = append(m.payments, &story{order: o, attempt: attemptID{o.id, c.Attempts.Started}, expiry: c.ExpiresAt})
-		pick(m.r, m.actOnPage, m.actOnPage, m.failProvider, func() {})()
+		pick(m.r, m.actOnPage, m.actOnPage, m.failProvider, m.submitUnseen, func() {})()
 	}
 }
 
@@ -148,6 +149,16 @@ func (m *weeks) actOnPage() {
 		s.decides = m.staff.Now().Add(testutil.Duration(m.r, 35*day))
 		_, _ = m.node.Settle(m.t.Context(), s.id, s.shopper) // the provider may be failing
 	})
+}
+
+// submitUnseen submits the latest payment as a debit, and fails its provider before the node has seen that. The shopper then
+// tries again.
+func (m *weeks) submitUnseen() {
+	s := m.payments[len(m.payments)-1]
+	m.provider.update(s.attempt, process)
+	m.provider.update(s.attempt, breakDown)
+	s.decides = m.staff.Now().Add(testutil.Duration(m.r, 35*day))
+	m.payFor(s.basket)
 }
 
 func (m *weeks) failProvider() {
@@ -179,7 +190,7 @@ func (m *weeks) pass(d time.Duration) {
 	}
 	for _, s := range m.payments {
 		if m.staff.Now().After(s.decides) {
-			m.provider.update(s.attempt, pick(m.r, succeed, succeed, succeed, move(payment.Processing, payment.Failed)))
+			m.provider.update(s.attempt, pick(m.r, succeed, succeed, succeed, bounce))
 		}
 	}
 	m.skip(watch.MaxInterval)
@@ -234,14 +245,38 @@ func (m *weeks) observe() {
 			s.delivered = true
 			m.outcomes[orderOfAge(age)]++
 		}
-		s.listed = s.listed || slices.ContainsFunc(refunds, func(r watch.Refund) bool {
-			return r.Withheld && s.attempt == attemptID{r.Checkout, r.Attempt}
-		})
+		for _, r := range refunds {
+			if r.Withheld && !s.listed && s.attempt == (attemptID{r.Checkout, r.Attempt}) {
+				s.listed = true
+				m.checkWithheld(s, r)
+			}
+		}
 		pending := state == checkout.PaymentPending
 		s.promised = s.promised || pending && p.saidProcessing
 		mustWait := s.promised && !p.refunded && age < 30*day
 		if mustWait && !pending && m.checkoutOf(s).State != checkout.Completed {
 			m.t.Errorf("slow-order: the debit %s is %s after %v", s.attempt.key(), state, age)
+		}
+	}
+}
+
+// checkWithheld checks that staff are not left with a second charge that the ledger can prove.
+func (m *weeks) checkWithheld(s *story, r watch.Refund) {
+	deadline := s.expiry.Add(checkout.LatePayment)
+	if r.Since.After(deadline.Add(watch.ReviewPeriod)) {
+		return
+	}
+
+	entries := must(m.checkoutOf(s).Row().Sale()).Keys
+	isShared := func(key checkout.Key) bool { return slices.Contains(entries, key) }
+	for _, other := range m.payments {
+		if m.stateOf(other) != checkout.PaymentCompleted {
+			continue
+		}
+		sold := m.checkoutOf(other)
+		sharesLines := slices.ContainsFunc(must(sold.Row().Sale()).Keys, isShared)
+		if sharesLines && !sold.CompletedAt.After(deadline) {
+			m.t.Errorf("second-charge: the refund of %s is withheld, although %s has bought its lines", s.attempt.key(), other.attempt.key())
 		}
 	}
 }

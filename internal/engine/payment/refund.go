@@ -3,14 +3,9 @@ package payment
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"cartd/internal/engine/watch"
 )
-
-// ReviewPeriod is how long a withheld refund is reported to staff. Its watch then ends, because a payment whose order was
-// delivered stays paid forever.
-const ReviewPeriod = 30 * 24 * time.Hour
 
 // refund returns the money of a payment that can never complete its checkout. Later checks follow the refund until its
 // watch ends.
@@ -27,7 +22,7 @@ func (k *checker) refund(ctx context.Context, w watch.Watch) error {
 	}
 	log := k.log.With("checkout", k.id.String(), "attempt", w.Attempt)
 	if r.Withheld {
-		k.reviewIsOver = began.Sub(r.Since) > ReviewPeriod
+		k.reviewIsOver = began.Sub(r.Since) > watch.ReviewPeriod
 		if r.Since.Equal(began) {
 			k.refundsWithheld.Add(1)
 			log.Error("withholding the refund of a payment that may have paid for an order; check your orders, and refund it at the provider if it did not")

@@ -18,6 +18,10 @@ const (
 // SlowPayment is how long after its checkout's expiry an attempt stays pending if its payment has been processing.
 const SlowPayment = 30 * 24 * time.Hour
 
+// ReviewPeriod is how long a withheld refund is reported to staff. Its watch then ends, because a payment whose order was
+// delivered stays paid forever.
+const ReviewPeriod = 30 * 24 * time.Hour
+
 // ErrRefundOwed is returned by a ledger for a sale whose payment the nodes have begun to refund.
 var ErrRefundOwed = errors.New("the payment is being refunded")
 

@@ -65,7 +65,7 @@ func (all *findings) watches(doc *Document, w Watches) {
 	}
 	// These findings are OK, because the one for a delivered order stays until its review period is over.
 	all.add(OK, "refunds", "withheld, because they may have paid for orders: %d; "+
-		"refund each at the provider, unless its order was delivered", w.Withheld)
+		"refund each at the provider, unless this payment paid for one of your orders", w.Withheld)
 	unlisted := w.Withheld
 	for _, r := range w.Refunds {
 		if r.Withheld {

@@ -40,6 +40,10 @@ func TestWatchFindings(t *testing.T) {
 			Watches{Owed: 3, OldestOwed: hourAgo, Processing: 1, OldestUnaccepted: now.Add(-7 * time.Minute)},
 			[]string{"at risk: owed to shoppers: 2, the oldest for 7", accepted},
 		},
+		"advice": {
+			Watches{HasEndpoint: true, Withheld: 1, Refunds: refunds[:1]},
+			[]string{withheld + ": 1; refund each at the provider, unless this payment paid for one of your orders", first},
+		},
 		"many withheld": {
 			Watches{HasEndpoint: true, Withheld: 9, Refunds: refunds},
 			[]string{withheld, first, second, "ok: withheld, but not listed here: 7"},
