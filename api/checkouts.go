@@ -200,7 +200,7 @@ func (c *caller) visibleCheckout(full *checkout.Checkout) *checkout.Checkout {
 func withoutPrivateFields(c checkout.Checkout) *checkout.Checkout {
 	c.PrivateMetadata, c.OtherPayments, c.Holds = nil, nil, nil
 	if p := c.Payment; p != nil {
-		c.Payment = &checkout.Payment{Attempt: p.Attempt, State: p.State, StartedAt: p.StartedAt}
+		c.Payment = &checkout.Payment{Attempt: p.Attempt, State: p.State, StartedAt: p.StartedAt, Processing: p.Processing}
 	}
 	return &c
 }

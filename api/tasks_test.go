@@ -63,14 +63,14 @@ func TestTasksIncludeTheNodesCounts(t *testing.T) {
 		wantContains(`"dropped_orders":{"count":1,"oldest":"2026-03-01T12:00:00`, `"unconfirmed_orders":{"count":2,`)
 }
 
-func TestStaffSeeThatAPaymentIsProcessing(t *testing.T) {
+func TestCheckoutShowsThatItsPaymentIsProcessing(t *testing.T) {
 	const processing = `"processing":true`
 	m := openFullShop(t)
 	node := m.payingWith(turnsTo(payment.Processing), Guard{})
 	c := m.priced(m.guestScene())
 	node.do("POST", c.payPath(), "", m.storefront...).want(http.StatusOK).wantOmits(processing)
 	node.do("POST", c.settlePath(), "", m.storefront...).want(http.StatusOK)
-	m.send(c.request("GET "+checkoutRoute, c.credentials...)).want(http.StatusOK).wantOmits(processing)
+	m.send(c.request("GET "+checkoutRoute, c.credentials...)).want(http.StatusOK).wantContains(processing).wantOmits("managed")
 	m.advance(2 * time.Hour)
 	m.do("GET", checkoutsRoute+"?state=expired&payment_state=pending", "", m.support...).wantContains(processing)
 	m.send(c.request("POST "+failRoute, m.support...)).want(http.StatusOK).wantOmits(processing)

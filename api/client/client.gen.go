@@ -380,7 +380,7 @@ type Checkout struct {
 	OtherPayments []Payment `json:"other_payments,omitempty"`
 
 	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-	// `idempotency_key`, `reference`, `managed` or `processing`.
+	// `idempotency_key`, `reference` or `managed`.
 	Payment *Payment `json:"payment,omitempty"`
 
 	// PrivateMetadata Key-value pairs from your back end. Shown only to `storefront` and `admin` keys sent as `Bearer`, and in webhooks.
@@ -1143,7 +1143,7 @@ type OrderCount struct {
 }
 
 // Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-// `idempotency_key`, `reference`, `managed` or `processing`.
+// `idempotency_key`, `reference` or `managed`.
 type Payment struct {
 	// Attempt The number of the attempt, starting at 1.
 	Attempt int `json:"attempt"`
@@ -1228,7 +1228,8 @@ type PaymentResult struct {
 
 	// Status - `completed`: the checkout is sold.
 	// - `action-required`: the shopper can pay at `url`.
-	// - `processing`: a payment is pending. Call `settle` again in a few seconds.
+	// - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
+	//   attempt has ended. Call `settle` again in a few seconds.
 	// - `unpaid`: no payment is pending, and the checkout can be paid.
 	// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
 	Status PaymentResultStatus `json:"status"`
@@ -1240,10 +1241,11 @@ type PaymentResult struct {
 }
 
 // PaymentResultStatus - `completed`: the checkout is sold.
-// - `action-required`: the shopper can pay at `url`.
-// - `processing`: a payment is pending. Call `settle` again in a few seconds.
-// - `unpaid`: no payment is pending, and the checkout can be paid.
-// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+//   - `action-required`: the shopper can pay at `url`.
+//   - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
+//     attempt has ended. Call `settle` again in a few seconds.
+//   - `unpaid`: no payment is pending, and the checkout can be paid.
+//   - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
 type PaymentResultStatus string
 
 // PaymentState The state of a payment attempt.

@@ -1979,7 +1979,7 @@ export interface components {
         PaymentState: "pending" | "completed" | "failed" | "cancelled" | "expired";
         /**
          * @description A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers do not see
-         *     `idempotency_key`, `reference`, `managed` or `processing`.
+         *     `idempotency_key`, `reference` or `managed`.
          */
         Payment: {
             /** @description The number of the attempt, starting at 1. */
@@ -2031,7 +2031,8 @@ export interface components {
             /**
              * @description - `completed`: the checkout is sold.
              *     - `action-required`: the shopper can pay at `url`.
-             *     - `processing`: a payment is pending. Call `settle` again in a few seconds.
+             *     - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
+             *       attempt has ended. Call `settle` again in a few seconds.
              *     - `unpaid`: no payment is pending, and the checkout can be paid.
              *     - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
              * @enum {string}

@@ -3,6 +3,7 @@ package payment
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"cartd/cart"
@@ -230,8 +231,7 @@ func (k *checker) sell(ctx context.Context, w watch.Watch, orderID string) error
 
 // result returns the outcome that follows from the checkout and the replies.
 func (k *checker) result(ctx context.Context) (_ Result, err error) {
-	undecided := k.checkout.State == checkout.Open || k.checkout.State == checkout.Expired
-	if undecided && k.pendingAttempt() == nil { // only then can another checkout have been sold
+	if k.isUndecided() && k.pendingAttempt() == nil { // only then can another checkout have been sold
 		k.checkout, err = k.checkouts.Get(ctx, k.id, trusted)
 		if err != nil {
 			return Result{}, err
@@ -243,6 +243,8 @@ func (k *checker) result(ctx context.Context) (_ Result, err error) {
 	switch {
 	case c.State == checkout.Completed:
 		r.Outcome = Completed
+	case k.awaitsProvider(): // comes before an open page, which would invite a second payment
+		r.Outcome = InProgress
 	case pending && reply.State == Open && reply.URL != "":
 		r.Outcome, r.URL = ActionRequired, reply.URL
 	case pending:
@@ -253,4 +255,19 @@ func (k *checker) result(ctx context.Context) (_ Result, err error) {
 		r.Outcome = Closed
 	}
 	return r, nil
+}
+
+func (k *checker) isUndecided() bool {
+	return k.checkout.State == checkout.Open || k.checkout.State == checkout.Expired
+}
+
+// awaitsProvider reports whether the endpoint has answered "processing" for a payment that can still complete the checkout. The
+// payment's attempt may have ended.
+func (k *checker) awaitsProvider() bool {
+	if !k.isUndecided() || k.checkout.SoldBy != (checkout.ID{}) {
+		return false
+	}
+	return slices.ContainsFunc(k.checkout.Watches, func(w watch.Watch) bool {
+		return k.replies[w.Attempt].State == Processing && !w.RefundOwed
+	})
 }

@@ -69,7 +69,7 @@ type Outcome string
 const (
 	Completed      Outcome = "completed"       // the checkout is sold
 	ActionRequired Outcome = "action-required" // the shopper must visit Result.URL
-	InProgress     Outcome = "processing"      // any other attempt is pending
+	InProgress     Outcome = "processing"      // any other attempt is pending, or a payment that can still buy is processing
 	Unpaid         Outcome = "unpaid"          // no attempt is pending, and the checkout can be paid
 	Closed         Outcome = "closed"          // the checkout is expired or canceled, or another was sold
 )
