@@ -28,8 +28,9 @@ func customersCommand(environ []string) *cobra.Command {
 		Long: "Erase a customer's carts, the guest carts that were merged into them, and the customer's data in checkouts. This\n" +
 			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
 			"it again.\n\n" +
-			"The command first lists data that may be another person's, which it leaves alone, and warns of paid orders whose\n" +
-			"webhook is undelivered. It does not ask for confirmation, so use --dry-run to see this before you erase.\n\n" +
+			"The command first lists data that may be another person's, which it leaves alone, and warns of pending payments\n" +
+			"and of paid orders whose webhook is undelivered. It does not ask for confirmation, so use --dry-run to see this\n" +
+			"before you erase.\n\n" +
 			"If the id was merged into another, the command names that id. Erase it too, because it has copies of the details.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, e.erase)
@@ -98,6 +99,7 @@ func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) (h
 	}
 	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
 	warnOfUndelivered(cmd.ErrOrStderr(), data.UndeliveredCheckoutIDs)
+	warnOfPendingPayments(cmd.ErrOrStderr(), data.Checkouts)
 	warnOfLaterIDs(cmd.ErrOrStderr(), header)
 	return header, nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -103,6 +104,29 @@ func TestCustomerCommandsNameTheIDsOfLaterMerges(t *testing.T) {
 		warnings := strings.Count(stderr, "\n  middle\n  auth0|ada\n")
 		if code != 0 || warnings != 1 || !strings.HasSuffix(stdout, test.stdout) {
 			t.Errorf("%+v: exit code %d: %s%s", test, code, stdout, stderr)
+		}
+	}
+}
+
+func TestErasureWarnsOfPendingPayments(t *testing.T) {
+	const warning = "its order arrives without\nthe email and addresses:\n  debit\n"
+	for _, command := range []string{"customers erase --dry-run", "customers erase", "guests erase --yes"} {
+		for state, warns := range map[string]bool{"pending": true, "failed": false, "completed": false} {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodDelete {
+					w.WriteHeader(http.StatusNoContent)
+					return
+				}
+				fmt.Fprintf(w, `{"checkouts":[{"id":"unpaid"},{"id":"debit","payment":{"state":%q}}]}`, state)
+			}))
+			var stdout, stderr bytes.Buffer
+			args := strings.Fields(command + " a@shop.example --url " + server.URL)
+			code := runWithStreams(t.Context(), args, nil, nil, &stdout, &stderr)
+			server.Close()
+
+			if code != 0 || strings.Contains(stderr.String(), warning) != warns {
+				t.Errorf("%s with a %s payment: got exit code %d and\n%s", command, state, code, &stderr)
+			}
 		}
 	}
 }

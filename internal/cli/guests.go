@@ -74,6 +74,7 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 		return nil
 	}
 	warnOfUndelivered(cmd.ErrOrStderr(), matches.UndeliveredCheckoutIDs)
+	warnOfPendingPayments(cmd.ErrOrStderr(), matches.Checkouts)
 	if err := g.confirm(cmd, "Erase this data permanently?"); err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"cartd/api"
 )
 
 // warnOfUncertain lists the checkouts and carts that an export or erasure leaves out, because they may be another person's.
@@ -62,6 +64,21 @@ func warnOfUndelivered(w io.Writer, checkouts []string) {
 	if len(checkouts) > 0 {
 		fmt.Fprintf(w, "\nWarning: the webhook of these paid orders has not been delivered. After the erasure, it arrives without the\n"+
 			"email and addresses:\n  %s\n", printable(strings.Join(checkouts, ", ")))
+	}
+}
+
+// warnOfPendingPayments lists the checkouts that can still become orders after an erasure has removed their addresses.
+func warnOfPendingPayments(w io.Writer, checkouts []api.Checkout) {
+	var pending []string
+	for _, c := range checkouts {
+		if orEmpty(c.Payment).State == api.PaymentStatePending {
+			pending = append(pending, c.ID)
+		}
+	}
+
+	if len(pending) > 0 {
+		fmt.Fprintf(w, "\nWarning: these checkouts have a pending payment. If one succeeds after the erasure, its order arrives without\n"+
+			"the email and addresses:\n  %s\n", printable(strings.Join(pending, ", ")))
 	}
 }
 
