@@ -158,6 +158,70 @@ inBrowser("the shop's fields survive a declined card, except secrets and consent
   assert.equal(await storageOf(page), '');
 });
 
+/** The checkbox adds and removes a line, and follows the cart. */
+const withGiftWrap = {
+  children: `<p slot="fields"><input type="checkbox" name="wrap"><input name="greeting"><textarea name="hint"></textarea>
+    <select name="day"><option>Monday<option>Friday</select></p>`,
+  more: `<script type="module">
+    const cart = await (await import('${node}/cartd.js')).cart;
+    const box = document.querySelector('[name=wrap]');
+    const line = () => cart.current.line_items.find(({ sku }) => sku === 'WRAP');
+    const show = () => (box.checked = !!line());
+    box.onchange = () => (box.checked ? line() || cart.add({ sku: 'WRAP' }) : cart.remove(line().id));
+    cart.addEventListener('change', show);
+    show();
+  </script>`,
+};
+
+async function addWrap(page) {
+  await control(page, 'wrap').check();
+  await expectTotal(page, '€21.90');
+}
+
+async function removeWrap(page) {
+  await button(page, 'Remove Gift wrap').last().click();
+  await expectTotal(page, '€18.90');
+}
+
+async function addMug(page) {
+  await button(page, 'Increase quantity of Stoneware mug').click();
+  await expectTotal(page, '€35.90');
+}
+
+/** Leaves only the fields that release 0.7.0 stores. */
+const storeWithoutLines = (page) => page.evaluate(() => {
+  const key = Object.keys(sessionStorage).find((name) => name.endsWith(' fields'));
+  const { cart, checkout, values } = JSON.parse(sessionStorage[key]);
+  sessionStorage[key] = JSON.stringify({ cart, checkout, values });
+});
+
+for (const [name, { beforePayment, afterPayment, inCart, restoresAll }] of Object.entries({
+  'only text is restored after a line was removed': { beforePayment: addWrap, inCart: removeWrap, restoresAll: false },
+  'only text is restored after a later line was removed': { afterPayment: addWrap, inCart: removeWrap, restoresAll: false },
+  'all fields are restored after the cart has grown': { afterPayment: addWrap, inCart: addMug, restoresAll: true },
+  'all fields are restored if they were stored without lines': { beforePayment: addWrap, afterPayment: storeWithoutLines, inCart: removeWrap, restoresAll: true },
+})) {
+  inBrowser(name, desktop, async (page) => {
+    const visit = await new Visit(page, withGiftWrap).fill();
+    await control(page, 'greeting').fill('For Bea');
+    await control(page, 'hint').fill('Ring twice');
+    await control(page, 'day').selectOption('Friday');
+    await beforePayment?.(page);
+    await decline(visit);
+    await afterPayment?.(page);
+
+    await page.goto(visit.path);
+    await button(page, 'Items in your cart: 2').click();
+    await inCart(page);
+    await visit.showForm();
+
+    await expectValue(control(page, 'greeting'), 'For Bea');
+    await expectValue(control(page, 'hint'), 'Ring twice');
+    assert.equal(await control(page, 'wrap').isChecked(), restoresAll);
+    assert.equal(await control(page, 'day').inputValue(), restoresAll ? 'Friday' : 'Monday');
+  });
+}
+
 const withGreeting = { ...inline, children: '<input slot="fields" name="greeting" value="Hello">' };
 
 for (const [event, cause] of Object.entries({

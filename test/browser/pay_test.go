@@ -12,7 +12,7 @@ import (
 
 // TestPay tests <cartd-cart pay> against a node whose shop is in pay-shop.js.
 func TestPay(t *testing.T) {
-	runPayShop(t, []string{"pay", "pay-return", "pay-form", "page-cache"})
+	runPayShop(t, []string{"pay", "pay-return", "pay-form", "pay-debit", "page-cache"})
 }
 
 // TestSameOrigin tests the proxies' configurations in docs/same-origin.md.
@@ -35,7 +35,7 @@ func runPayShop(t *testing.T, suites []string) {
 	const (
 		issuer    = "https://login.shop.example/"
 		jwtSecret = "a secret that only these tests use"
-		products  = "sku,title,price,currency,sales_limit\nMUG,Stoneware mug,14.00,EUR,\nLAMP,Brass lamp,45.00,EUR,1\n"
+		products  = "sku,title,price,currency,sales_limit\nMUG,Stoneware mug,14.00,EUR,\nLAMP,Brass lamp,45.00,EUR,1\nWRAP,Gift wrap,3.00,EUR,\n"
 	)
 	shop := "http://" + harness.FreeAddress(t)
 	admin, adminLine := harness.APIKey(t, "--scope", "admin")

@@ -29,6 +29,7 @@ export const defaultTexts = {
   'line-limit': cartFull,
   'login-changed': 'You have logged in on another page. Reload this one.',
   'payment-pending': 'An earlier payment for this cart is still in progress. Try again in a moment.',
+  'payment-pending.processing': 'An earlier payment is still with your bank, which can take several days. You can order again once it has been processed.',
   'precondition-failed': cartChanged,
   'precondition-required': 'Wait for the total, and try again.',
   'quantity-limit': 'Sorry, that quantity is not available.',

@@ -12,11 +12,15 @@ interface Kept {
   cart: string;
   checkout: string;
   values: Values;
+  /** The ids of the lines that the cart has had since the payment began. Release 0.7.0 does not store them. */
+  lines?: string[];
 }
 
 /** Matches secrets, values that the page sets, and consent that the shopper must give for each order. */
 const skipped = `${buttonsAndFiles}, [type=password], [type=hidden], [hidden], [type=checkbox][required]`;
 const skippedAutocomplete = /(^|\s)(off|cc-\S+|one-time-code|\w+-password)(\s|$)/i;
+
+const textTypes = ['text', 'textarea', 'email', 'tel', 'url', 'search'];
 
 function mayKeep(control: Control): boolean {
   // A CAPTCHA has its token in an invisible text field. An invisible checkbox or list usually has a styled stand-in.
@@ -59,7 +63,7 @@ export class Choices {
   /** Stores the values with which a payment has started. */
   keep({ id, cart_id }: Checkout): void {
     const values = this.#submitted;
-    this.#store(Object.keys(values).length ? { cart: cart_id, checkout: id, values } : undefined);
+    this.#store(Object.keys(values).length ? { cart: cart_id, checkout: id, values, lines: this.#lineIds() } : undefined);
   }
 
   /** Stores a later change, so that the next page does not undo it. */
@@ -69,18 +73,33 @@ export class Choices {
     if (kept) this.#store({ ...kept, values: { ...kept.values, ...this.#valuesIn(view) } });
   }
 
-  /** Gives the stored values to those controls of a visible form that have not had them yet. */
+  /** Adds the cart's new lines to the stored ones, so that `restore` notices their removal too. */
+  trackLines(): void {
+    const kept = this.#load();
+    if (!kept?.lines) return;
+    const lines = new Set([...kept.lines, ...this.#lineIds()]);
+    if (lines.size > kept.lines.length) this.#store({ ...kept, lines: [...lines] });
+  }
+
+  /**
+   * Gives the stored values to those controls of a visible form that have not had them yet. After a line was removed, it restores
+   * only text, because the page may react to a choice such as gift wrap by adding that line again.
+   */
   restore(view: Element): void {
     const kept = this.#load();
     if (!kept) return;
     const isFirst = !this.#originals.size;
+    const lines = this.#lineIds();
+    const lineWasRemoved = kept.lines?.some((id) => !lines.includes(id));
+
     // All values are read first, because a radio button changes its group.
     const controls = keyedControls(view).map(([key, control]) => ({ control, values: kept.values[key], original: valuesOf(control) }));
     for (const { control, values, original } of controls) {
       // The page may still enable a control, or load its options.
       if (this.#current.has(control) || !mayKeep(control) || !offers(control, values ?? [])) continue;
       this.#current.add(control);
-      if (!values) continue;
+      const mayUndoRemoval = lineWasRemoved && !textTypes.includes(control.type);
+      if (!values || mayUndoRemoval) continue;
       this.#originals.set(control, original);
       setValues(control, values);
     }
@@ -111,6 +130,10 @@ export class Choices {
     this.#originals.clear();
     this.#store();
     for (const [control, values] of originals) setValues(control, values);
+  }
+
+  #lineIds(): string[] {
+    return this.#client.current.line_items.flatMap(({ id }) => id ?? []);
   }
 
   #valuesIn(view: Element): Values {

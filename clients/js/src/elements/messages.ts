@@ -1,6 +1,6 @@
 // Renders the messages of a quote, each beside the line or code that it concerns.
 import { html, type TemplateResult } from 'lit-html';
-import { describeMessage, describeProblem, isLimitWarning } from '../texts.js';
+import { describeMessage, describeProblem, isLimitWarning, render } from '../texts.js';
 import type { Problem, QuoteMessage } from '../types.js';
 import { loginChanged } from './browser-login.js';
 import type { Model } from './model.js';
@@ -36,6 +36,7 @@ export function messagesView({ messages, language }: Model, belongs: (message: Q
 
 function problemText({ cart, language }: Model, problem: PaymentProblem): string {
   if (problem.message) return language.shopText(problem.message);
+  if (problem.processing) return render(['payment-pending.processing', 'payment-pending'], problem, language)!;
   return problem.label ? language.label(problem.label) : describeProblem(problem, { ...language, lines: cart.line_items });
 }
 

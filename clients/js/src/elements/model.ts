@@ -444,6 +444,7 @@ export class Model extends EventTarget {
       client.follow();
     }
     this.choices!.checkCart();
+    this.choices!.trackLines();
     // A payment in an app or in another browser may have emptied the cart.
     const empty = !this.lines.length;
     if (empty && !this.#wasEmpty && !this.payment.step) {

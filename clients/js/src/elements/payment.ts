@@ -18,7 +18,12 @@ const pollTime = 60_000;
 const maxBackgroundFailures = 2;
 
 /** A problem that the cart describes with the shop's message, or else with a label. */
-export type PaymentProblem = Problem & { label?: Exclude<Label, 'cart_unreachable' | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>; message?: string };
+export type PaymentProblem = Problem & {
+  label?: Exclude<Label, 'cart_unreachable' | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>;
+  message?: string;
+  /** For `payment-pending`, whether the provider is processing the earlier payment, which can take days. */
+  processing?: boolean;
+};
 
 /**
  * What the cart shows instead of its lines:
@@ -61,11 +66,16 @@ function problemOf({ status, url, message, checkout }: PayResult): PaymentProble
   return undefined;
 }
 
-/** Adds a label to an error of `pay`, unless the problem has a fitting text of its own. */
-function explain(error: Failure): never {
+/** Rethrows an error of `pay` with the details that select its text. */
+async function explain(error: Failure, client: ShopClient): Promise<never> {
   const problem: PaymentProblem = { ...error.problem! };
   if (problem.status === 429) problem.label = 'payment_limit';
   else if (![401, 409, 422].includes(problem.status!)) problem.label = 'payment_unavailable';
+
+  if (problem.type === '/problems/payment-pending' && problem.checkout_id) {
+    const blocking = await client.readCheckout(problem.checkout_id).catch(() => undefined);
+    problem.processing = blocking?.payment?.processing;
+  }
   throw Object.assign(error, { problem });
 }
 
@@ -93,9 +103,12 @@ export class Payment {
 
   /** Pays for a checkout, and reports whether the page is being left for the provider's. */
   async start(id: string, entries: Entry[], target: string | null): Promise<boolean> {
-    const pay = () => this.#model.client!.payCheckout(id, { fields: fieldsOf(entries) });
+    const client = this.#model.client!;
+    const pay = () => client.payCheckout(id, { fields: fieldsOf(entries) });
     // If only the response was lost, the order may be placed. Repeating the request is safe, and returns that result.
-    const result = await pay().catch((error: Failure) => (error.problem?.type || error.retryAfter ? Promise.reject(error) : pay())).catch(explain);
+    const result = await pay()
+      .catch((error: Failure) => (error.problem?.type || error.retryAfter ? Promise.reject(error) : pay()))
+      .catch((error: Failure) => explain(error, client));
     const problem = problemOf(result);
     if (problem) throw errorOf(problem);
     this.#model.choices!.keep(result.checkout);
