@@ -132,6 +132,7 @@ func (p *Puller) Status() (all []Status) {
 			status := s.status
 			status.Region, status.Carts = s.region, s.pulled.Load()
 			status.Current = s.caughtUp && status.Rejected == 0
+			status.Err = s.currentErrLocked()
 			all = append(all, status)
 		}
 	}

@@ -331,6 +331,34 @@ func TestOutageBlocksTheBookmarkAndIsLoggedOnce(t *testing.T) {
 	}
 }
 
+func TestCatchUpIsNoFailure(t *testing.T) {
+	for name, setOutage := range map[string]func(*remote, bool){
+		"partition": func(us *remote, on bool) { us.unreachable = on },
+		"database":  func(us *remote, on bool) { us.down = on },
+	} {
+		withPair(t, func(t *testing.T, _ *fakeStore, us *remote, start func() *node) {
+			n := start()
+			settle(t, n)
+			us.fill(3000, 0)
+			us.locked(func() {
+				setOutage(us, true)
+				us.losses++
+				us.rate = 10_000
+			})
+			testutil.Sleep(time.Minute)
+
+			us.locked(func() { setOutage(us, false) })
+			for began := time.Now(); n.Status()[0].Carts == 0 && time.Since(began) < time.Minute; {
+				testutil.Sleep(100 * time.Millisecond)
+			}
+			if s := n.Status()[0]; s.Err != nil || s.Current || s.Carts == 0 {
+				t.Errorf("%s: status is %+v, want a catch-up in progress", name, s)
+			}
+			n.awaitCurrent(t, "us")
+		})
+	}
+}
+
 func TestLargeCartsAreSentInBoundedResponses(t *testing.T) {
 	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 		const size = 1 << 20

@@ -50,13 +50,14 @@ type source struct {
 	wake sched.Signal
 
 	// Puller.mu guards these.
-	latest    conditions
-	reachable bool
-	unlogged  bool // nodes have written without logging since the bookmark was last deleted
-	stopped   bool
-	compared  int  // a copy of progress.compared, or -1 until the bookmark has been read
-	caughtUp  bool // no change is known to be missing, apart from rejected carts
-	status    Status
+	latest      conditions
+	reachable   bool
+	unlogged    bool // nodes have written without logging since the bookmark was last deleted
+	stopped     bool
+	compared    int  // a copy of progress.compared, or -1 until the bookmark has been read
+	caughtUp    bool // no change is known to be missing, apart from rejected carts
+	status      Status
+	pulledAtErr int64 // the value of pulled when status.Err was set
 
 	// Only run uses the rest.
 	seen     conditions
@@ -309,8 +310,19 @@ func (s *source) record(err error) {
 	}
 	s.mu.Lock()
 	s.status.Err = err
+	s.pulledAtErr = s.pulled.Load()
 	s.mu.Unlock()
 	s.publish()
+}
+
+// currentErrLocked returns the error of the last step, unless it is outdated. The next step can take minutes.
+func (s *source) currentErrLocked() error {
+	reconnected := s.reachable && errors.Is(s.status.Err, ErrUnreachable)
+	cartsArrive := s.pulled.Load() > s.pulledAtErr
+	if reconnected || cartsArrive {
+		return nil
+	}
+	return s.status.Err
 }
 
 // publish reports the progress to the replicator and to [Puller.Status].

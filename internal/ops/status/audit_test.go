@@ -26,6 +26,7 @@ func TestAuditAndChangeLogInTheSummary(t *testing.T) {
 		},
 		"repair: by full index, because of this":        func(doc *Document) { doc.ChangeLog = &ChangeLog{WhyNot: "of this"} },
 		"by change log; us current, 5 carts pulled":     pull(Pull{Current: true, Carts: 5}),
+		"catching up with us; 5 carts pulled":           pull(Pull{Carts: 5}),
 		"us 25% compared":                               pull(Pull{FullPass: true, Slots: 1024}),
 		"cannot pull changes from us; retrying: failed": pull(Pull{Error: "failed"}),
 	} {

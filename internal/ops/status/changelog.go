@@ -37,6 +37,10 @@ func (all *findings) pulls(doc *Document) {
 		if p.FullPass && r.Unfilled == 0 { // a first pass is reported as filling
 			all.add(OK, "pull", "comparing all carts once: %s", FillProgress(replication.Filling{Region: r.Region, Compared: p.Slots}))
 		}
+		longBehind := !p.Current && !p.FullPass && doc.since(p.Last) > transientLimit
+		if pulling := r.Reachable && p.Error == "" && p.Carts > 0 && p.Rejected == 0; longBehind && pulling {
+			all.add(OK, "pull", "catching up with %s; %s pulled since startup", r.Region, countCarts(p.Carts))
+		}
 		if p.Error != "" && r.Reachable && doc.storeWritable() {
 			all.add(OK, "pull", "cannot pull changes from %s; retrying: %s", r.Region, p.Error)
 		}
