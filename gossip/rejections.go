@@ -1,7 +1,9 @@
 package gossip
 
 import (
+	"errors"
 	"log/slog"
+	"os"
 	"sync"
 	"time"
 )
@@ -85,10 +87,18 @@ func (r *rejections) add(why reason, from string, err error) {
 		r.logged[why] = now
 	}
 	r.mu.Unlock()
-	if shouldLog {
-		r.logger.Warn("gossip: rejected a connection or message; carts are not affected; if this persists, check the sender's key, --join and --region, or close the ports to outsiders",
-			"reason", string(why), "from", from, "error", err, "refused", count)
+	if !shouldLog {
+		return
 	}
+
+	log := r.logger.With("reason", string(why), "from", from, "error", err, "refused", count)
+	if errors.Is(err, os.ErrDeadlineExceeded) { // the small packets that open a connection have passed
+		log.Warn("gossip: rejected a connection or message that timed out; if the sender is one of your nodes, " +
+			"check the MTU, because a tunnel may be dropping large packets; otherwise close the ports to outsiders")
+		return
+	}
+	log.Warn("gossip: rejected a connection or message; carts are not affected; " +
+		"if this persists, check the sender's key, --join and --region, or close the ports to outsiders")
 }
 
 // snapshot returns the count for each reason and the time of the latest rejection.
