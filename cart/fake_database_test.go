@@ -29,6 +29,7 @@ type regionDatabase struct {
 	*fakeStore
 	standbyReads atomic.Int64
 	emptied      atomic.Bool
+	pullsFail    atomic.Bool  // keeps the region behind the others
 	latency      atomic.Int64 // of each call, as a time.Duration
 
 	// fakeStore.mu guards these.
@@ -258,6 +259,9 @@ func (c *regionStore) States(ctx context.Context, ids []rules.ID, _ int) (states
 }
 
 func (c *regionStore) Bookmark(ctx context.Context, name string) (store.Bookmark, error) {
+	if c.db.pullsFail.Load() {
+		return store.Bookmark{}, store.ErrUnavailable
+	}
 	if err := c.reach(ctx); err != nil {
 		return store.Bookmark{}, err
 	}

@@ -104,6 +104,24 @@ func (c *Core) AskRegions(id [16]byte, callback func(lookup.Result)) (asked int)
 	return asked
 }
 
+// AskRegionsAhead is like [Core.AskRegions], but asks only the regions that [Core.Fetch] would ask. An unreachable region counts
+// too, with an immediate result that has no verdict.
+func (c *Core) AskRegionsAhead(id [16]byte, callback func(lookup.Result)) (asked int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.regions {
+		f := c.newFetchLocked(id, callback)
+		c.askIfAheadLocked(f, r, searchWait)
+
+		unreachable := !r.forgotten() && r.reachableLeader(f.slot) == nil
+		if len(f.waiting) > 0 || f.result.Silent > 0 || unreachable {
+			c.awaitFetchLocked(f)
+			asked++
+		}
+	}
+	return asked
+}
+
 func (c *Core) newFetchLocked(id [16]byte, callback func(lookup.Result)) *fetch {
 	c.requests++
 	return &fetch{request: c.requests, id: id, slot: slots.Of(id), callback: callback}
@@ -150,15 +168,19 @@ func (c *Core) askRegionsAheadLocked(f *fetch) {
 		f.result.Silent++
 	}
 	for _, r := range c.regions {
-		leader := r.reachableLeader(f.slot)
-		required := c.fetchRequiresLocked(f, r)
-		switch {
-		case leader == nil && required:
-			f.result.Silent++
-		case leader == nil:
-		case f.lacking || required || c.mayBeBehindLocked(leader, f.slot):
-			c.askLeaderLocked(f, leader, fetchWaitRemote)
-		}
+		c.askIfAheadLocked(f, r, fetchWaitRemote)
+	}
+}
+
+func (c *Core) askIfAheadLocked(f *fetch, r *region, wait time.Duration) {
+	leader := r.reachableLeader(f.slot)
+	required := c.fetchRequiresLocked(f, r)
+	switch {
+	case leader == nil && required:
+		f.result.Silent++
+	case leader == nil:
+	case f.lacking || required || c.mayBeBehindLocked(leader, f.slot):
+		c.askLeaderLocked(f, leader, wait)
 	}
 }
 

@@ -229,7 +229,14 @@ func (t *Table) consultCopies(ctx context.Context, f *found, id rules.ID, scope 
 		t.replaceStore(ctx, f, id, scope)
 		return
 	}
-	f.peers, f.allResponded = t.Peers.States(id, t.reachAfter(f.err))
+
+	reach := t.reachAfter(f.err)
+	mayBeNewCustomer := absent && scope == source.ForCustomer && reach == source.Holders && !t.mayHaveLost(id)
+	if mayBeNewCustomer && t.isCatchingUp() {
+		f.peers, f.allResponded = t.askWhileCatchingUp(id)
+	} else {
+		f.peers, f.allResponded = t.Peers.States(id, reach)
+	}
 	if len(f.peers) > 0 || f.inFragments {
 		return
 	}

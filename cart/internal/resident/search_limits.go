@@ -56,8 +56,8 @@ func (b *missBudget) refund() {
 // absenceTicks is the length of one of the two generations of absences.
 const absenceTicks = 2
 
-// absences holds the ids for which another region has recently given a definite answer. The budget of the customers limits their
-// number. It is safe for concurrent use.
+// absences holds the ids for which another region has recently given a definite answer. It keeps each for at most two
+// generations. It is safe for concurrent use.
 type absences struct {
 	mu                sync.Mutex
 	generation        int64

@@ -51,6 +51,7 @@ type Table struct {
 
 	searchBudgets [source.Scopes]missBudget
 	absences      absences
+	catchUp       catchUpQueries
 	looks         atomic.Int64 // calls of Look that are in progress
 
 	queue      *flush.Queue[*Change]

@@ -19,6 +19,8 @@ type Topology interface {
 	AskPeers(id [16]byte, reach lookup.Reach, done func(lookup.Result))
 	// AskRegions asks every reachable remote region for a cart, and returns their number. It calls reply once for each.
 	AskRegions(id [16]byte, reply func(lookup.Result)) (asked int)
+	// AskRegionsAhead is like AskRegions, but skips the regions whose changes to the cart this region is known to have.
+	AskRegionsAhead(id [16]byte, reply func(lookup.Result)) (asked int)
 	// RegionsBehind returns the sorted names of the remote regions whose carts may be missing from this region's store.
 	RegionsBehind() []string
 }
@@ -26,12 +28,13 @@ type Topology interface {
 // noTopology stands in for a replicator that knows nothing of zones and stores.
 type noTopology struct{ replicator Replicator }
 
-func (noTopology) HoldsInOtherZone(uint64) bool                   { return false }
-func (noTopology) ReachesOtherZone() bool                         { return false }
-func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64)) {}
-func (noTopology) NeedsHandover() bool                            { return false }
-func (noTopology) AskRegions([16]byte, func(lookup.Result)) int   { return 0 }
-func (noTopology) RegionsBehind() []string                        { return nil }
+func (noTopology) HoldsInOtherZone(uint64) bool                      { return false }
+func (noTopology) ReachesOtherZone() bool                            { return false }
+func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64))    {}
+func (noTopology) NeedsHandover() bool                               { return false }
+func (noTopology) AskRegions([16]byte, func(lookup.Result)) int      { return 0 }
+func (noTopology) AskRegionsAhead([16]byte, func(lookup.Result)) int { return 0 }
+func (noTopology) RegionsBehind() []string                           { return nil }
 
 func (t noTopology) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
 	const lacking = false

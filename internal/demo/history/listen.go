@@ -40,6 +40,10 @@ func (p *replicator) AskRegions(id [16]byte, reply func(lookup.Result)) (asked i
 	return p.Core.AskRegions(id, p.recordingResult(id, reply))
 }
 
+func (p *replicator) AskRegionsAhead(id [16]byte, reply func(lookup.Result)) (asked int) {
+	return p.Core.AskRegionsAhead(id, p.recordingResult(id, reply))
+}
+
 // recordingResult wraps the callback of a search.
 func (p *replicator) recordingResult(id [16]byte, next func(lookup.Result)) func(lookup.Result) {
 	return func(r lookup.Result) {
