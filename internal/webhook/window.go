@@ -29,7 +29,8 @@ type window struct {
 	unsettled []sqlledger.Outcome
 	backlog   bool // more events may be due
 	limit     *adaptive.Limit
-	ceiling   int       // of the attempts in flight, until the next poll
+	ceiling   int // of the attempts in flight, until the next poll
+	timeouts  timeoutFilter
 	hadRoomAt time.Time // when a lease last left a place free
 }
 
@@ -62,10 +63,8 @@ func (w *window) poll() {
 
 func (w *window) receive(r result) {
 	w.unsettled = append(w.unsettled, r.outcome)
-
-	// A queue can outgrow the timeout. Only orders count, because a receiver that hangs on other events must still get its orders.
-	orderTimedOut := r.sample.Kind == string(sqlledger.Completed) && r.sample.Took >= responseTimeout
-	if r.outcome.Delivered || orderTimedOut {
+	timedOutInQueue := w.timeouts.observe(time.Now(), r)
+	if r.outcome.Delivered || timedOutInQueue {
 		w.limit.Record(time.Now(), r.sample)
 	}
 }

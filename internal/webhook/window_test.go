@@ -77,3 +77,16 @@ func TestWaitingOrdersAreReported(t *testing.T) {
 		})
 	}
 }
+
+func TestHangingOrdersDelayNoOthers(t *testing.T) {
+	inWorld(t, func(_ http.ResponseWriter, r *http.Request, try int) {
+		if isOrder(r) && try == 1 {
+			<-r.Context().Done()
+		}
+	}, func(w *world) {
+		w.start()
+		if wait := w.sell(100); wait > 5*time.Second {
+			t.Errorf("orders waited %v at the p95", wait)
+		}
+	})
+}
