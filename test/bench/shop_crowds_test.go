@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	sizesScenario = "crowds"
-	usualRate     = 8 // new shoppers per second; they want about twice the calls that smallPool serves
-	buyerShare    = 0.25
-	crowdsAtOnce  = 2 // each runs on both builds; more would compete for two cores
+	sizesScenario    = "crowds"
+	receiverScenario = "receiver"
+	usualRate        = 8 // new shoppers per second; they want about twice the calls that smallPool serves
+	buyerShare       = 0.25
+	sitesAtOnce      = 4 // one for each crowd and build; more would compete for two cores
 )
 
 // shopCrowd is a crowd, and the shop that it visits.
@@ -56,7 +57,7 @@ var shopCrowds = []shopCrowd{
 	{"checks", "backlog of payment checks", usualRate, smallPool, (*shopSite).preparePaymentChecks, (*shopSite).startNode, keepsSelling},
 	{"webhooks", "backlog of webhooks", usualRate, smallPool, (*shopSite).prepareWebhooks, (*shopSite).startNode, keepsSelling},
 	{"slowing", "back end with room slows down", 3, slowingPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, totalPercent: 95}},
-	{"receiver", "slow receiver with room", usualRate, slowOrdersPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, webhookSeconds: 5}},
+	{receiverScenario, "slow receiver with room", 2, slowOrdersPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, webhookSeconds: 5}},
 }
 
 func crowdOnOneNode(rate int, goals crowdGoals) shopCrowd {
@@ -64,6 +65,14 @@ func crowdOnOneNode(rate int, goals crowdGoals) shopCrowd {
 }
 
 func (c shopCrowd) name() string { return fmt.Sprintf("%d/s, %s", c.rate, c.shop) }
+
+// buyers returns the share of the shoppers who buy.
+func (c shopCrowd) buyers() float64 {
+	if c.scenario == receiverScenario { // only orders matter there, and the other shoppers would cost CPU time
+		return 1
+	}
+	return buyerShare
+}
 
 func (c shopCrowd) ordersRow() measurement { return measurement{name: c.name() + ": orders"} }
 
@@ -84,7 +93,7 @@ func (res *results) measureCrowds(b *testing.B, builds []build, selected []strin
 	}
 	orders := make(map[size]float64)
 	details := harness.Grid{{"crowd", "build", "quotes", "catalog calls", "payment calls", "webhooks", "failed streams", "shoppers who gave up"}}
-	for group := range slices.Chunk(crowds, crowdsAtOnce) {
+	for group := range slices.Chunk(crowds, sitesAtOnce/len(builds)) {
 		b.Run("crowds", func(b *testing.B) {
 			for _, r := range runCrowds(b, builds, group) {
 				res.recordCrowd(r)
@@ -152,7 +161,7 @@ func (r *crowdRun) sendGuests(ctx context.Context, servers endpoint.Servers) {
 	const patience = 30 * time.Second
 	r.result = launch.RunGuests(ctx, servers, launch.Options{
 		Currency: "EUR", Details: launch.DefaultDetails,
-		Shoppers: int(float64(r.rate) * benchDuration.Seconds()), Duration: *benchDuration, Buyers: buyerShare,
+		Shoppers: int(float64(r.rate) * benchDuration.Seconds()), Duration: *benchDuration, Buyers: r.buyers(),
 		ThinkTime: 1500 * time.Millisecond, PayTime: time.Second, Timeout: patience, RetryFor: patience,
 	}, shopSKUs)
 }
