@@ -23,7 +23,7 @@ type standby struct {
 func (r *region) addStandby(net *network) {
 	h := net.addHost(r.host.name + "-standby")
 	dir := filepath.Join(r.cluster.dir, h.name)
-	o := pgtest.Options{Dir: dir, Log: dir + ".log", Namespace: h.namespace, Address: h.address.String(), Settings: r.serverSettings()}
+	o := pgtest.Options{Dir: dir, Log: dir + ".log", Namespace: string(h.namespace), Address: h.address.String(), Settings: r.serverSettings()}
 	r.standby = &standby{h, r.server.StandbyWith(r.t, o)}
 }
 

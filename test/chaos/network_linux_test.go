@@ -10,8 +10,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
+
+	"cartd/test/internal/netns"
 )
 
 // Everything that a run creates is named with one of these prefixes and the process id, so that cleanup can find it.
@@ -32,7 +33,7 @@ type network struct {
 type host struct {
 	t         *testing.T
 	name      string
-	namespace string
+	namespace netns.Namespace
 	address   netip.Addr
 }
 
@@ -45,9 +46,9 @@ func newNetwork(t *testing.T) *network {
 			t.Error(err)
 		}
 	})
-	ip(t, "link", "add", n.bridge, "type", "bridge")
-	ip(t, "address", "add", netip.PrefixFrom(n.address(1), n.prefix.Bits()).String(), "dev", n.bridge)
-	ip(t, "link", "set", n.bridge, "up")
+	netns.IP(t, "link", "add", n.bridge, "type", "bridge")
+	netns.IP(t, "address", "add", netip.PrefixFrom(n.address(1), n.prefix.Bits()).String(), "dev", n.bridge)
+	netns.IP(t, "link", "set", n.bridge, "up")
 	return n
 }
 
@@ -90,39 +91,31 @@ func (n *network) addHost(name string) *host {
 	h := &host{
 		t:         n.t,
 		name:      name,
-		namespace: fmt.Sprintf("%s%d-%s", namespacePrefix, os.Getpid(), name),
+		namespace: netns.Add(n.t, fmt.Sprintf("%s%d-%s", namespacePrefix, os.Getpid(), name)),
 		address:   n.address(byte(10 + i)),
 	}
 	n.hosts = append(n.hosts, h)
 	veth := fmt.Sprintf("%s-%d", n.bridge, i)
-	ip(n.t, "netns", "add", h.namespace)
-	ip(n.t, "link", "add", veth, "type", "veth", "peer", "name", "eth0", "netns", h.namespace)
-	ip(n.t, "link", "set", veth, "master", n.bridge, "up")
-	ip(n.t, "-n", h.namespace, "address", "add", netip.PrefixFrom(h.address, n.prefix.Bits()).String(), "dev", "eth0")
-	ip(n.t, "-n", h.namespace, "link", "set", "lo", "up")
-	ip(n.t, "-n", h.namespace, "link", "set", "eth0", "up")
+	netns.IP(n.t, "link", "add", veth, "type", "veth", "peer", "name", "eth0", "netns", string(h.namespace))
+	netns.IP(n.t, "link", "set", veth, "master", n.bridge, "up")
+	h.namespace.IP(n.t, "address", "add", netip.PrefixFrom(h.address, n.prefix.Bits()).String(), "dev", "eth0")
+	h.namespace.IP(n.t, "link", "set", "eth0", "up")
 	return h
-}
-
-// exec returns a command that runs in the host's namespace. The started process is the program itself, not a parent of
-// it.
-func (h *host) exec(name string, args ...string) *exec.Cmd {
-	return exec.Command("ip", append([]string{"netns", "exec", h.namespace, name}, args...)...)
 }
 
 // drop makes h drop incoming packets that the host from sends. Optional iptables match options can limit this to a
 // random share.
 func (h *host) drop(from *host, options ...string) {
 	h.t.Helper()
-	args := append([]string{"netns", "exec", h.namespace, "iptables", "-A", "INPUT", "-s", from.address.String()}, options...)
-	ip(h.t, append(args, "-j", "DROP")...)
+	args := append([]string{"-A", "INPUT", "-s", from.address.String()}, options...)
+	h.namespace.Run(h.t, "iptables", append(args, "-j", "DROP")...)
 }
 
 // heal removes the host's packet filters and returns how many packets they dropped.
 func (h *host) heal() (dropped int) {
 	h.t.Helper()
-	list := ip(h.t, "netns", "exec", h.namespace, "iptables", "-nvxL", "INPUT")
-	ip(h.t, "netns", "exec", h.namespace, "iptables", "-F", "INPUT")
+	list := h.namespace.Run(h.t, "iptables", "-nvxL", "INPUT")
+	h.namespace.Run(h.t, "iptables", "-F", "INPUT")
 	for line := range strings.Lines(list) {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[2] == "DROP" {
 			n, err := strconv.Atoi(fields[0])
@@ -135,30 +128,11 @@ func (h *host) heal() (dropped int) {
 	return dropped
 }
 
-// ip runs ip(8) and returns its output.
-func ip(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := exec.Command("ip", args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("ip %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return string(out)
-}
-
 // removeNetwork deletes the namespaces and the bridge of the run with the given process id, and kills the processes in
 // those namespaces. Parts that are already gone are not an error.
 func removeNetwork(pid int) (err error) {
-	namespaces, _ := filepath.Glob(fmt.Sprintf("/run/netns/%s%d-*", namespacePrefix, pid)) // the pattern is well-formed
-	for _, path := range namespaces {
-		name := filepath.Base(path)
-		pids, e := exec.Command("ip", "netns", "pids", name).Output()
-		err = errors.Join(err, e)
-		for field := range strings.FieldsSeq(string(pids)) {
-			if p, e := strconv.Atoi(field); e == nil {
-				_ = syscall.Kill(p, syscall.SIGKILL) // the process may have exited
-			}
-		}
-		err = errors.Join(err, exec.Command("ip", "netns", "delete", name).Run())
+	for _, namespace := range netns.List(fmt.Sprintf("%s%d-", namespacePrefix, pid)) {
+		err = errors.Join(err, namespace.Remove())
 	}
 	// Deleting either end of a veth pair deletes both. The end inside a namespace disappears shortly after the
 	// namespace's last process exits.

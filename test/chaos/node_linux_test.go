@@ -95,7 +95,7 @@ func (n *node) start() {
 	if len(remote) > 0 {
 		args = append(args, "--region", n.region.name, "--wan-listen", on(wanPort), "--join-wan", strings.Join(remote, ","))
 	}
-	n.cmd = n.exec(c.cartd, append(args, c.nemesis.flags...)...)
+	n.cmd = n.namespace.Command(c.cartd, append(args, c.nemesis.flags...)...)
 	n.cmd.Env = append(environment(), "TMPDIR="+c.dir)
 	if c.nemesis.clocks {
 		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())

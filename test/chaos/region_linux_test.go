@@ -59,7 +59,7 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 	}
 	r.server = pgtest.StartWith(c.t, pgtest.Options{
 		Dir: filepath.Join(home, r.host.name), Data: p.emptyDatabase, Log: r.serverLog(),
-		Namespace: r.host.namespace, Address: r.host.address.String(), Settings: r.serverSettings(),
+		Namespace: string(r.host.namespace), Address: r.host.address.String(), Settings: r.serverSettings(),
 	})
 	if n.standby || n.roomyStandby || n.zones {
 		r.addStandby(net)

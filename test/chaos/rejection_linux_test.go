@@ -101,7 +101,7 @@ func (r *region) poolerSettings() string { return filepath.Join(r.server.Dir(), 
 
 func (r *region) startPooler() {
 	r.t.Helper()
-	r.pooler = r.host.exec("pgbouncer", "-u", "postgres", r.poolerSettings())
+	r.pooler = r.host.namespace.Command("pgbouncer", "-u", "postgres", r.poolerSettings())
 	r.pooler.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep Ctrl-C from reaching it; the test stops it during cleanup
 	if err := r.pooler.Start(); err != nil {
 		r.t.Fatal(err)
