@@ -35,7 +35,7 @@ SLOWEST := ./test/sim ./test/e2e/...
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
 SOURCE_CHECKS  := fmt-check lint generate-check web-check browsers-check client-check openapi-check python-check workflow-check docs-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
-RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments postgres-18 mutation \
+RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments chaos-link postgres-18 mutation \
 	fuzz-smoke endure-short example-check guide-check agents-check webkit-check site-check deploy-check peers-check build module-check package-check
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak machine-check bench-cartload bench-fill bench-flood bench-scale
@@ -257,6 +257,10 @@ patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COU
 
 chaos-payments: ## pay for 500 checkouts through the payment endpoint in two regions, while nodes are killed and Patroni fails over
 	@$(RELEASE) ./test/patroni -run '^TestPaymentsSurviveFaults$$' -v
+
+chaos-link: ## add and buy in two regions across a link with loss, forgotten connections and a blackout, COUNT times; CARTD= tests another binary (TUN device)
+	@$(RELEASE) ./test/internal/wan
+	@$(RELEASE) ./test/distant -v -count $(COUNT) -timeout $$(($(COUNT) * 20))m $(if $(CARTD),-distant.cartd $(abspath $(CARTD)))
 
 # The flags are those of the end-to-end tier, so nothing is compiled again. pgtest prefers the server on the PATH.
 postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18

@@ -24,6 +24,8 @@ type Cluster struct {
 	Key  string // path of the cluster key file
 	Args []string
 
+	launcher func(cartd string, args []string) *Process // if set, starts the nodes instead of LaunchCommand
+
 	mu    sync.Mutex
 	Nodes []*ClusterNode // a dead node stays listed until it is replaced
 }
@@ -80,13 +82,21 @@ func (c *Cluster) LaunchProgram(cartd, gossipAt string) *ClusterNode {
 	for _, n := range c.Nodes {
 		args = append(args, "--join", n.Gossip)
 	}
-	n := &ClusterNode{Process: LaunchCommand(c.T, exec.Command(cartd, args...))}
+	n := &ClusterNode{Process: c.launch(cartd, args)}
 	if n.API == "" {
 		c.T.Fatalf("cartd did not start:\n%s", n.Output())
 	}
 	doc := n.Status()
 	n.Gossip, n.WAN, n.StartID = doc.Node.GossipAddress, doc.WANAddress, doc.Node.StartID
 	return n
+}
+
+func (c *Cluster) launch(cartd string, args []string) *Process {
+	c.T.Helper()
+	if c.launcher != nil {
+		return c.launcher(cartd, args)
+	}
+	return LaunchCommand(c.T, exec.Command(cartd, args...))
 }
 
 // Replace starts a new process in place of node i, which must have exited, and waits until it is ready.

@@ -28,6 +28,7 @@ type Provider struct {
 	Args []string // the flags of a node that uses it
 
 	t       testing.TB
+	address string
 	mu      sync.Mutex
 	charges map[string]Charge // by the URL of the page, which is also the reference
 	orders  map[string]string // the reference of the payment for each checkout id
@@ -55,6 +56,7 @@ func StartProvider(t testing.TB, latency time.Duration) *Provider {
 	}))
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
+	p.address = server.Listener.Addr().String()
 	p.Args = []string{
 		"--payment-url", server.URL + "/payment", "--webhook-url", server.URL + "/webhook", "--webhook-secret-file", filetest.New(t, secret),
 	}
