@@ -369,6 +369,12 @@ bench-outage: ## measure adds in three regions while one has no database, in ROU
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkOutage$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) \
 		$(if $(CARTD),-bench.cartd $(abspath $(CARTD)))
 
+bench-regions: ROUNDS = 1
+bench-regions: DURATION ?= 30s
+bench-regions: ## measure two regions across a link with delay and loss, in ROUNDS (1) rounds of DURATION (30s) per measurement; ONLY=steps,bytes,catch-up; CARTD= measures another binary (Linux, root, TUN device, BBR, PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkRegions$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -v -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) \
+		$(if $(CARTD),-bench.cartd $(abspath $(CARTD)))
+
 bench-shop: ROUNDS = 1
 bench-shop: DURATION ?= 50s
 bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, PostgreSQL)

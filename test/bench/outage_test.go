@@ -15,7 +15,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var benchCartd = flag.String("bench.cartd", "", "cartd binary for BenchmarkOutage, for comparison (default: build this checkout)")
+var benchCartd = flag.String("bench.cartd", "", "cartd binary for BenchmarkOutage and BenchmarkRegions, for comparison (default: build this checkout)")
 
 const (
 	visitInterval = 500 * time.Millisecond // between two visits of one kind in a region; twelve processes share the machine
