@@ -83,7 +83,7 @@ func newSizedPool(
 		if opts.onlyServer != "" {
 			begin = p.beginOnStandby
 		}
-		if err := begin(ctx, c); err != nil {
+		if err := opts.tryKeepAlives(c, func(keepAlives settings) error { return begin(ctx, c, keepAlives) }); err != nil {
 			return err
 		}
 		if err := src.accept(ctx, c); err != nil {
@@ -92,6 +92,7 @@ func newSizedPool(
 		return check(ctx, c)
 	}
 	config.PrepareConn = src.keepConn
+	config.BeforeClose = limitDrain
 	var err error
 	p.Pool, err = pgxpool.NewWithConfig(context.Background(), config) // does not connect yet
 	if err != nil {
@@ -110,8 +111,8 @@ func (p *pool) mode(pooled bool) pgx.QueryExecMode {
 
 // begin applies the settings to a new connection and detects a pooler. It returns errPoolerChanged if the connection
 // was configured for the wrong case and must be reopened.
-func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
-	s, err := p.settings.begin(ctx, c)
+func (p *pool) begin(ctx context.Context, c *pgx.Conn, keepAlives settings) error {
+	s, err := p.settings.begin(ctx, c, keepAlives)
 	if err != nil {
 		return err
 	}
@@ -299,9 +300,16 @@ type session struct {
 // sessionLevel is the CustomData key of a connection's session.level.
 const sessionLevel = "cartd: isolation level"
 
-// begin applies the settings to the session of a new connection.
-func (s settings) begin(ctx context.Context, c *pgx.Conn) (found session, _ error) {
-	rows, err := c.Query(ctx, setForSession, pgx.QueryExecModeExec, s.names, s.values, int64(c.PgConn().PID()))
+// begin applies the settings and keepAlives, which may be empty, to the session of a new connection.
+func (s settings) begin(ctx context.Context, c *pgx.Conn, keepAlives settings) (found session, _ error) {
+	query := setForSession
+	args := []any{pgx.QueryExecModeExec, s.names, s.values, int64(c.PgConn().PID())}
+	if len(keepAlives.names) > 0 {
+		query += setKeepAlives
+		args = append(args, keepAlives.names, keepAlives.values)
+	}
+
+	rows, err := c.Query(ctx, query, args...)
 	if err != nil {
 		return found, err
 	}

@@ -204,7 +204,7 @@ func (s *source) openDB(opts Options) *sql.DB {
 func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
 	config := s.config.ConnConfig.Copy()
 	config.DialFunc = dial
-	settings := opts.forMigration(config)
+	migration := opts.forMigration(config)
 	connector := stdlib.GetConnector(*config,
 		stdlib.OptionBeforeConnect(func(ctx context.Context, c *pgx.ConnConfig) error {
 			s.renew(c)
@@ -213,7 +213,10 @@ func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
 			return nil
 		}),
 		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
-			_, err := settings.begin(ctx, c)
+			err := opts.tryKeepAlives(c, func(keepAlives settings) error {
+				_, err := migration.begin(ctx, c, keepAlives)
+				return err
+			})
 			if err == nil {
 				err = s.accept(ctx, c)
 			}

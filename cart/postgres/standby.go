@@ -92,8 +92,8 @@ func newStandbys(s *Store) (*standbys, error) {
 
 // beginOnStandby is like begin, and overrides the default isolation level, because a standby rejects every serializable query. A
 // pooler would pass that setting on to other clients.
-func (p *pool) beginOnStandby(ctx context.Context, c *pgx.Conn) error {
-	err := pgx.BeginTxFunc(ctx, c, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(pgx.Tx) error { return p.begin(ctx, c) })
+func (p *pool) beginOnStandby(ctx context.Context, c *pgx.Conn, keepAlives settings) error {
+	err := pgx.BeginTxFunc(ctx, c, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(pgx.Tx) error { return p.begin(ctx, c, keepAlives) })
 	if err != nil || p.pooled.Load() {
 		return err
 	}

@@ -56,6 +56,9 @@ type Options struct {
 	// FewRoundTrips makes a [Sidecar] keep a spare connection, and prepare statements in the round trip that runs them. The Go
 	// type of each argument then determines its SQL type, as int64 does BIGINT, and results must have a binary format.
 	FewRoundTrips bool
+	// ReadsPromptly means that the process never pauses while it reads a result, as a backup into a pipe may. The server then
+	// also ends a session whose results it cannot deliver. Default: it only probes idle connections.
+	ReadsPromptly bool
 	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
 	Tracer pgx.QueryTracer
 

@@ -40,6 +40,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	// A clustered node connects lazily, because it can accept writes even if the database is down when it starts.
 	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere, URLFile: c.DatabaseURLFile}
 	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
+	o.ReadsPromptly = true
 	if c.Cluster.Keys != nil { // a standalone node could not make the next write durable anyway
 		o.StandbyLag = c.DatabaseLag
 	}

@@ -159,8 +159,7 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 // recordTimeline records that a node uses the server's timeline, if the URL lists several servers and that is due. A command
 // records nothing, because the pause after a failover must begin when the first node arrives.
 func (w *watched) recordTimeline(ctx context.Context, s server) {
-	isNode := w.opts.Lazy && !w.opts.ReadOnly
-	if !isNode {
+	if !w.opts.isNode() {
 		return
 	}
 

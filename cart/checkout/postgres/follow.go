@@ -11,6 +11,13 @@ import (
 // slower transaction, which is then retained only by the processes that report it to a client.
 const overlap = 3 * time.Second
 
+// A follower interrupts a catch-up for a health check after fetchFor, and then lists the changes again. If the list is slow,
+// it reads for fetchPerList times as long as the list took instead.
+const (
+	fetchFor     = 3 * time.Second
+	fetchPerList = 10
+)
+
 const (
 	// selectErased lists the recently erased carts, oldest first.
 	selectErased = "SELECT cart, TRUE, erased_at FROM cartd_ledger_carts WHERE erased_at > " + horizon + " ORDER BY 3"
@@ -39,12 +46,13 @@ func (w *watched) Following() bool {
 }
 
 // follow retains the changes of all processes since the previous call. On a new server, or if this process has just become
-// a follower, it goes back by the whole lag.
+// a follower, it goes back by the whole lag. After errBehind or a failure, the next call reads only the remaining changes.
 //
 // A process that is not a follower still reads erasures, because they may concern the sales that it retains.
 func (w *watched) follow(ctx context.Context, s server) error {
 	follower := !w.relieved.Load() || !s.missing.HasPayments() // without a survey, only a follower notices a rollback
-	appointed := follower && w.followedAt.Load() == nil
+	appointed := follower && !w.followsAll
+	w.followsAll = follower
 	if s != w.followed || appointed {
 		w.followed, w.followedTo, w.fetched = s, time.Time{}, nil
 	}
@@ -71,28 +79,35 @@ func (w *watched) retainListed(ctx context.Context, s server, query string, late
 		w.followedTo, w.fetched = found.now.Add(-overlap), nil // the query would have listed nothing
 		return nil
 	}
+
+	began := time.Now()
 	clock := &sqlledger.Statement{SQL: "SELECT now()"}
 	decided := &sqlledger.Statement{SQL: query, Args: sqlledger.Args{"since": w.followedTo, "lag": w.opts.Lag.Milliseconds()}}
 	if err := s.Run(ctx, sqlledger.Transaction{clock, decided}); err != nil {
 		return err
 	}
-	var subjects []sqlledger.Subject
-	listed := make(map[change]bool, len(decided.Rows))
+	limit := max(fetchFor, fetchPerList*time.Since(began))
+
+	var unread []change
+	fetched := make(map[change]bool, len(decided.Rows))
 	for _, r := range decided.Rows {
 		id, _ := r[0].([]byte)
 		at, _ := r[2].(time.Time)
 		c := change{at: at.UnixMicro()}
 		copy(c.ID[:], id)
 		c.Erased, _ = r[1].(bool)
-		listed[c] = true
-		if !w.fetched[c] {
-			subjects = append(subjects, c.Subject)
+		if w.fetched[c] || w.retained.HasFinal(c.Subject) { // in a page, these would make the link seem faster
+			fetched[c] = true
+		} else {
+			unread = append(unread, c)
 		}
 	}
-	if err := w.retained.Fetch(ctx, s, subjects); err != nil {
+	w.fetched = fetched
+
+	if err := w.fetch(ctx, s, unread, limit); err != nil {
 		return err
 	}
 	now, _ := clock.Rows[0][0].(time.Time)
-	w.followedTo, w.fetched = now.Add(-overlap), listed
+	w.followedTo = now.Add(-overlap)
 	return nil
 }

@@ -49,6 +49,11 @@ type Options struct {
 
 func (o Options) savesRetained() bool { return o.RetainDir != "" && !o.ReadOnly }
 
+// isNode distinguishes a node from a command.
+func (o Options) isNode() bool { return o.Lazy && !o.ReadOnly }
+
+func (o Options) statementTimeout() time.Duration { return max(o.Timeout, minStatementTimeout) }
+
 // Open opens the ledger at a URL such as postgres://user:password@host:5432/database, and migrates its schema. If the
 // database must not be used, the error wraps ErrUnsafe or ErrNewerSchema of package cart/postgres. Errors never contain
 // the password. The caller must close the ledger.
@@ -56,7 +61,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{
 		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
-		StatementTimeout: max(opts.Timeout, minStatementTimeout), GenericPlans: true, FewRoundTrips: true,
+		StatementTimeout: opts.statementTimeout(), GenericPlans: true, FewRoundTrips: true, ReadsPromptly: opts.isNode(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
@@ -67,6 +72,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 		retained: sqlledger.Retain(opts.Lag, opts.Logger),
 		runner:   newRunner(db.MaxConns()),
 		checkNow: make(chan struct{}, 1),
+		page:     firstPage,
 	}
 	if opts.savesRetained() {
 		w.retained.Load(opts.RetainDir)

@@ -56,6 +56,7 @@ const (
 	permissionDenied = "42501"
 	duplicateTable   = "42P07"
 	diskFull         = "53100"
+	queryCanceled    = "57014"
 )
 
 func codeOf(err error) string {

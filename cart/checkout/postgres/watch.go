@@ -58,9 +58,11 @@ type watched struct {
 	hadTables             bool
 	followed              server
 	followedTo            time.Time       // according to the server's clock
-	fetched               map[change]bool // the changes that follow listed last time, most of which it lists again
-	skipped               bool            // follow has skipped sales, and no health check has passed since it caught up
-	newest                newestRows      // as of the latest survey
+	fetched               map[change]bool // the changes of the latest list that have been read; follow lists most of them again
+	followsAll            bool            // followedTo and fetched cover sales as well as erasures
+	page                  pageSize
+	skipped               bool       // follow has skipped sales, and no health check has passed since it caught up
+	newest                newestRows // as of the latest survey
 	warnedOfTables        bool
 	warnedOfTimelines     bool
 	denied                string    // the tables in the last warning about privileges
@@ -181,13 +183,20 @@ func (w *watched) Close() error {
 func (w *watched) watch(ctx context.Context) {
 	retains := w.opts.Lag > 0 && !w.opts.ReadOnly
 	for {
+		wait := checkEvery
 		if s := w.state.Load(); s.err == nil && retains {
-			if err := w.follow(ctx, s.server); err != nil && ctx.Err() == nil {
+			switch err := w.follow(ctx, s.server); {
+			case errors.Is(err, errBehind):
+				wait = 0
+			case err != nil && ctx.Err() == nil:
 				w.publish(s.server, err)
 			}
 		}
-		wait := checkEvery
+
 		err := w.state.Load().err
+		if err != nil {
+			w.page = min(w.page, firstPage) // the link may be slower after an outage
+		}
 		lasting := codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema)
 		if lasting {
 			wait = checkRarely

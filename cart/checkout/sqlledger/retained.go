@@ -93,19 +93,22 @@ func (r *Retained) addErasures(carts ...rules.ID) {
 	}
 }
 
+// HasFinal reports whether s is retained in a state that cannot change, so that [Retained.Fetch] would skip it.
+func (r *Retained) HasFinal(s Subject) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	had := r.bySubject[s]
+	if had == nil {
+		return false
+	}
+	cannotChange := had.row.State == checkout.Completed && had.row.Attempts.Started == 0
+	return s.Erased || cannotChange
+}
+
 // Fetch retains the subjects, in order. It reads from db only the checkouts that may differ from the retained ones.
 func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) error {
 	const perQuery = 500
-	r.mu.Lock()
-	unretained := slices.DeleteFunc(slices.Clone(subjects), func(s Subject) bool {
-		had := r.bySubject[s]
-		if had == nil {
-			return false
-		}
-		cannotChange := had.row.State == checkout.Completed && had.row.Attempts.Started == 0
-		return s.Erased || cannotChange
-	})
-	r.mu.Unlock()
+	unretained := slices.DeleteFunc(slices.Clone(subjects), r.HasFinal)
 	for page := range slices.Chunk(unretained, perQuery) {
 		ids := make([]checkout.ID, len(page))
 		var erased []rules.ID

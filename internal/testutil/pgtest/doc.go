@@ -6,7 +6,7 @@
 //
 // [Start] gives a test a dedicated server, which the test may kill and restart. [StartWith] can also run it in a
 // network namespace, or from files that [Init] created. A dedicated server can have a standby, and a PgBouncer in front
-// of it. A [Freezer] and a [Counter] are proxies that stop and count a client's traffic.
+// of it. A [Freezer], a [Counter] and a [Firewall] are proxies that stop, count and slow down a client's traffic.
 //
 // If the binaries are missing, the default tier skips the test and the other tiers fail it. A test binary that uses New
 // must call [Close] after its tests.
