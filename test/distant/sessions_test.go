@@ -26,7 +26,7 @@ type session struct {
 func farSessions(t *testing.T, shop *harness.DistantShop) []session {
 	t.Helper()
 	conn := harness.ConnectTo(t, shop.Near.Server.URL)
-	defer conn.Close(t.Context())
+	defer func() { harness.NoError(t, conn.Close(t.Context())) }()
 
 	const query = "SELECT pid, host(client_addr) || ':' || client_port FROM pg_stat_activity WHERE host(client_addr) = $1"
 	rows, err := conn.Query(t.Context(), query, shop.Far.End.Address)
