@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
@@ -88,26 +89,38 @@ func (w *watched) retainListed(ctx context.Context, s server, query string, late
 	}
 	limit := max(fetchFor, fetchPerList*time.Since(began))
 
-	var unread []change
-	fetched := make(map[change]bool, len(decided.Rows))
-	for _, r := range decided.Rows {
-		id, _ := r[0].([]byte)
-		at, _ := r[2].(time.Time)
-		c := change{at: at.UnixMicro()}
-		copy(c.ID[:], id)
-		c.Erased, _ = r[1].(bool)
-		if w.fetched[c] || w.retained.HasFinal(c.Subject) { // in a page, these would make the link seem faster
-			fetched[c] = true
-		} else {
-			unread = append(unread, c)
-		}
-	}
-	w.fetched = fetched
-
-	if err := w.fetch(ctx, s, unread, limit); err != nil {
+	if err := w.fetch(ctx, s, w.unread(decided.Rows), limit); err != nil {
 		return err
 	}
 	now, _ := clock.Rows[0][0].(time.Time)
 	w.followedTo = now.Add(-overlap)
 	return nil
+}
+
+// unread returns the listed changes that have to be read, in order, and reduces w.fetched to the listed ones. A paid sale
+// is listed twice, so only the last unread change of each subject is returned.
+func (w *watched) unread(listed [][]any) (changes []change) {
+	fetched := make(map[change]bool, len(listed))
+	last := make(map[sqlledger.Subject]change)
+	for _, r := range slices.Backward(listed) {
+		id, _ := r[0].([]byte)
+		at, _ := r[2].(time.Time)
+		c := change{at: at.UnixMicro()}
+		copy(c.ID[:], id)
+		c.Erased, _ = r[1].(bool)
+
+		switch later, repeated := last[c.Subject]; {
+		case repeated:
+			fetched[c] = c != later // reading the later change covers this one
+		case w.fetched[c], w.retained.HasFinal(c.Subject): // in a page, these would make the link seem faster
+			fetched[c] = true
+		default:
+			last[c.Subject] = c
+			changes = append(changes, c)
+		}
+	}
+
+	w.fetched = fetched
+	slices.Reverse(changes)
+	return changes
 }

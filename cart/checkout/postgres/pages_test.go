@@ -1,8 +1,11 @@
 package postgres
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"cartd/cart/checkout/sqlledger"
 )
 
 func TestPagesSuitTheLink(t *testing.T) {
@@ -37,5 +40,23 @@ func TestPagesSuitTheLink(t *testing.T) {
 
 	if got := firstPage.after(1, time.Hour, target); got != 1 {
 		t.Errorf("the size after a stall is %d, want 1", got)
+	}
+}
+
+func TestSaleListedTwiceIsReadOnce(t *testing.T) {
+	row := func(id byte, at int64) []any { return []any{[]byte{id}, false, time.UnixMicro(at)} }
+	listed := [][]any{row(1, 10), row(2, 20), row(2, 20), row(1, 30)}
+	want := []change{{sqlledger.Subject{ID: [16]byte{2}}, 20}, {sqlledger.Subject{ID: [16]byte{1}}, 30}}
+	w := &watched{retained: new(sqlledger.Retained)}
+
+	for read := range len(want) + 1 {
+		for _, c := range want[:read] {
+			w.fetched[c] = true
+		}
+		for range 2 { // the list is repeated after a failure
+			if got := w.unread(listed); !slices.Equal(got, want[read:]) {
+				t.Errorf("after %d reads: got %v, want %v", read, got, want[read:])
+			}
+		}
 	}
 }
