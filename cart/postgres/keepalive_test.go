@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -97,7 +96,6 @@ func TestServerRejectsKeepAlives(t *testing.T) {
 
 // TestPausedReader stops reading in the middle of a large result. A node may lose that session, but a command must not.
 func TestPausedReader(t *testing.T) {
-	testutil.SkipUnlessRelease(t)
 	t.Parallel()
 	_, url := pgtest.StartOnTCP(t)
 	url += "&statement_timeout=0"
