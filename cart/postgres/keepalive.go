@@ -20,13 +20,13 @@ const (
 
 // setKeepAlives is a further condition for setForSession, so that it needs no round trip of its own. It is always true, and
 // applies the settings in $4 and $5 to a direct TCP connection, except those that an operator has set. On Linux,
-// tcp_user_timeout overrides the number of probes, so it is also skipped if an operator has set that number.
+// tcp_user_timeout cuts the probing short, so it is also skipped if an operator has set any of the others.
 const setKeepAlives = ` AND 0 <= (
 	WITH unset AS (SELECT name FROM pg_settings WHERE name = ANY($4::TEXT[]) AND source = 'default')
 	SELECT count(set_config(name, setting, false))
 	FROM unnest($4::TEXT[], $5::TEXT[]) AS k (name, setting) JOIN unset USING (name)
 	WHERE pg_backend_pid()::BIGINT = $3 AND inet_client_addr() IS NOT NULL
-		AND (name <> 'tcp_user_timeout' OR 'tcp_keepalives_count' IN (SELECT name FROM unset)))`
+		AND (name <> 'tcp_user_timeout' OR (SELECT count(*) FROM unset) = cardinality($4::TEXT[])))`
 
 // keepAlives returns the settings with which the server notices that its client is gone.
 func (o Options) keepAlives() settings {

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,6 +56,25 @@ func TestBacklogOnAThinLink(t *testing.T) {
 			n.Equal("a health check passed meanwhile", checked, true)
 		})
 	}
+}
+
+func TestRollbackDuringACatchUp(t *testing.T) {
+	server := startServer(t)
+	sellBacklog(t, server.URL, 0, 100)
+	link := pgtest.NewFirewall(t, server.URL)
+	link.Throttle(thinLink)
+	n := open(t, link.URL, Options{Lag: time.Hour})
+
+	own := n.Buy(ledgertest.Fresh(""))
+	retained := n.stats().Retained
+	checks, _ := n.l.HealthChecks()
+	n.await("a health check has seen the sale, and older ones were retained after it", func() bool {
+		passed, _ := n.l.HealthChecks()
+		return passed >= checks+2 && n.stats().Retained > retained+20
+	})
+
+	execute(t, server.URL, fmt.Sprintf(`UPDATE cartd_ledger_checkouts SET state = 'open', decided_at = NULL WHERE id = '\x%x'`, own.Row.ID[:]))
+	n.await("the sale is reinserted", func() bool { return n.stats().Reinstated > 0 })
 }
 
 func TestFollowerKeepsItsProgress(t *testing.T) {

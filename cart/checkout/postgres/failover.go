@@ -89,10 +89,14 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	}
 	needsFollowers := w.mayLackSkipped(s)
 	if s == w.state.Load().server {
+		// During a catch-up, the changes that were retained last are old ones, so only the survey may notice a rollback.
+		found := w.surveyed.Load()
+		rolledBack := found != nil && found.rolledBack
+
 		switch complete, err := w.retained.LatestIsIn(ctx, ledger); {
 		case err != nil:
 			return s, err
-		case complete && !needsFollowers:
+		case complete && !needsFollowers && !rolledBack:
 			w.skipped = w.skipped && w.followedAt.Load() == nil
 			w.recovery.pass(check)
 			w.retained.Release(begin)
