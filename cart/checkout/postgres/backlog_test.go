@@ -67,10 +67,11 @@ func TestRollbackDuringACatchUp(t *testing.T) {
 
 	own := n.Buy(ledgertest.Fresh(""))
 	retained := n.stats().Retained
-	checks, _ := n.l.HealthChecks()
-	n.await("a health check has seen the sale, and older ones were retained after it", func() bool {
+	n.await("older sales were retained after it", func() bool { return n.stats().Retained > retained+20 })
+	earlier, _ := n.l.HealthChecks()
+	n.await("a health check has seen the sale", func() bool {
 		passed, _ := n.l.HealthChecks()
-		return passed >= checks+2 && n.stats().Retained > retained+20
+		return passed != earlier
 	})
 
 	execute(t, server.URL, fmt.Sprintf(`UPDATE cartd_ledger_checkouts SET state = 'open', decided_at = NULL WHERE id = '\x%x'`, own.Row.ID[:]))

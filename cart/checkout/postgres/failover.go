@@ -91,7 +91,7 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	if s == w.state.Load().server {
 		// During a catch-up, the changes that were retained last are old ones, so only the survey may notice a rollback.
 		found := w.surveyed.Load()
-		rolledBack := found != nil && found.rolledBack
+		rolledBack := w.behind && found != nil && found.rolledBack
 
 		switch complete, err := w.retained.LatestIsIn(ctx, ledger); {
 		case err != nil:

@@ -60,6 +60,7 @@ type watched struct {
 	followedTo            time.Time       // according to the server's clock
 	fetched               map[change]bool // the changes of the latest list that have been read; follow lists most of them again
 	followsAll            bool            // followedTo and fetched cover sales as well as erasures
+	behind                bool            // the latest call of follow left changes unread
 	page                  pageSize
 	skipped               bool       // follow has skipped sales, and no health check has passed since it caught up
 	newest                newestRows // as of the latest survey
@@ -185,8 +186,10 @@ func (w *watched) watch(ctx context.Context) {
 	for {
 		wait := checkEvery
 		if s := w.state.Load(); s.err == nil && retains {
-			switch err := w.follow(ctx, s.server); {
-			case errors.Is(err, errBehind):
+			err := w.follow(ctx, s.server)
+			w.behind = errors.Is(err, errBehind)
+			switch {
+			case w.behind:
 				wait = 0
 			case err != nil && ctx.Err() == nil:
 				w.publish(s.server, err)
