@@ -46,7 +46,8 @@ type Set struct {
 	Details
 }
 
-// Decrement subtracts units from a line, and removes the line if none are left.
+// Decrement subtracts units from a line, and removes the line if none are left. Concurrently added units stay, and so
+// does at least one unit of a concurrent [Set] that arrived first.
 type Decrement struct {
 	Line     LineRef
 	Quantity int64
@@ -132,13 +133,6 @@ func (c Set) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 	}
 	d := e.event.Assign(e.state, key, c.Quantity)
 	return d, e.writeLineDetails(d, key, c.Details, present, e.LegacyPricing && !c.Line.Required)
-}
-
-func (c Decrement) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
-	if !e.needsEvent(present) {
-		return nil, nil
-	}
-	return e.event.Decrement(e.state, key, c.Quantity), nil
 }
 
 func (c Remove) apply(e *edit, key string, present bool) (*crdt.Delta, error) {

@@ -196,6 +196,16 @@ func (r reading) raw(line string, observed set) int64 {
 	return sum
 }
 
+// added returns the units that the adds among entries contribute to the cart.
+func (r reading) added(entries set) (units int64) {
+	entries.each(func(i int) {
+		if e := &r.m.events[i]; e.kind == add && r.counts(i, r.visible) {
+			units += e.n
+		}
+	})
+	return units
+}
+
 // lines returns the quantity of each line that has a positive one.
 func (r reading) lines() map[string]int64 {
 	lines := map[string]int64{}
@@ -292,9 +302,16 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 	case decrement:
 		changes = r.raw(c.line, by.seen) > 0
 		q := max(0, r.raw(c.line, observed))
-		if operation == "" && q <= c.n {
+		unseen := by.seen.less(observed)
+		unseenSets := live(unseen, func(x *event) bool { return ofLine(x) && x.kind == assign })
+		ofSet := r.raw(c.line, by.seen) - r.added(live(unseen, ofLine))
+		switch {
+		case q == 0 && unseenSets.len() > 0 && ofSet > 0:
+			e.n = -min(c.n, ofSet-1)
+			e.entry = e.n < 0
+		case operation == "" && q <= c.n:
 			e.kills = live(observed, ofLine)
-		} else {
+		default:
 			e.n = -min(c.n, q)
 			e.entry = q > 0
 		}
