@@ -28,12 +28,11 @@ func (res *results) drawOrders() []byte {
 	crowds := slices.DeleteFunc(slices.Clone(shopCrowds), func(c shopCrowd) bool { return c.scenario != sizesScenario })
 	slices.SortFunc(crowds, func(a, b shopCrowd) int { return a.rate - b.rate })
 	perMinute := func(orders []float64) float64 { return harness.SpreadOf(orders).Middle / benchDuration.Minutes() }
-	var current, baseline []ordersPoint
+	var points []ordersPoint
 	for _, c := range crowds {
 		row := res.row(c.ordersRow())
 		shoppers := 60 * float64(c.rate)
-		current = append(current, ordersPoint{shoppers, perMinute(row.values)})
-		baseline = append(baseline, ordersPoint{shoppers, perMinute(row.ofRelease)})
+		points = append(points, ordersPoint{shoppers, perMinute(row.values)})
 	}
 
 	var b strings.Builder
@@ -48,8 +47,7 @@ func (res *results) drawOrders() []byte {
 	everyBuyer := ordersPoint{maxShoppers, maxShoppers * buyerShare}
 	fmt.Fprintf(&b, `<path d="M0 %dL%.0f %.0f" stroke="#6b7280" stroke-dasharray="5 4"/><text x="%.0[2]f" y="%.0f" dx="8">All buyers</text>`+"\n",
 		chartHeight, everyBuyer.x(), everyBuyer.y())
-	drawCurve(&b, "cartd "+res.baselineName, "#c2410c", 50, baseline)
-	drawCurve(&b, "This release", "#1d4ed8", 25, current)
+	drawCurve(&b, points)
 	b.WriteString("</g>\n</svg>\n")
 	return []byte(b.String())
 }
@@ -66,12 +64,14 @@ func drawAxes(b *strings.Builder) {
 		chartWidth/2, chartHeight+42, 100*buyerShare)
 }
 
-func drawCurve(b *strings.Builder, label, color string, labelY int, points []ordersPoint) {
+func drawCurve(b *strings.Builder, points []ordersPoint) {
+	const color = "#1d4ed8"
+
 	var line []string
 	for _, p := range points {
 		line = append(line, fmt.Sprintf("%.0f,%.0f", p.x(), p.y()))
 		fmt.Fprintf(b, `<circle cx="%.0f" cy="%.0f" r="4" fill=%q/>`+"\n", p.x(), p.y(), color)
 	}
 	fmt.Fprintf(b, `<polyline points=%q fill="none" stroke=%q stroke-width="2.5"/>`+"\n", strings.Join(line, " "), color)
-	fmt.Fprintf(b, `<text x="%d" y="%d" font-weight="bold" fill=%q>● %s</text>`+"\n", chartWidth+8, labelY, color, label)
+	fmt.Fprintf(b, `<text x="%d" y="25" font-weight="bold" fill=%q>● Orders</text>`+"\n", chartWidth+8, color)
 }

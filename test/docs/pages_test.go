@@ -12,6 +12,8 @@ import (
 	"cartd/internal/testutil/released"
 )
 
+const benchmarks = "test/bench/README.md"
+
 // manualPages returns the paths of the manual's Markdown files.
 func manualPages(t *testing.T) (all []string) {
 	t.Helper()
@@ -45,9 +47,9 @@ func TestAnchorsAreNeeded(t *testing.T) {
 	}
 }
 
-// TestOnlyHistoryNamesOlderReleases keeps the other pages about the current release.
+// TestOnlyHistoryNamesOlderReleases keeps the other pages about the current release. A benchmark names its baseline.
 func TestOnlyHistoryNamesOlderReleases(t *testing.T) {
-	history := []string{"CHANGELOG.md", "docs/formats.md", "docs/upgrading.md", "docs/reference/older-releases.md"}
+	history := []string{"CHANGELOG.md", "docs/formats.md", "docs/upgrading.md", "docs/reference/older-releases.md", benchmarks}
 	dottedNumber := regexp.MustCompile(`\d+(\.\d+)+`) // matches a whole IP address, and so no version within one
 	for _, page := range manualPages(t) {
 		if slices.Contains(history, page) {
@@ -60,6 +62,16 @@ func TestOnlyHistoryNamesOlderReleases(t *testing.T) {
 					t.Errorf("%s:%d names the release %s; only %s may", page, i+1, r.Version, strings.Join(history, ", "))
 				}
 			}
+		}
+	}
+}
+
+// A figure "against the latest release" silently becomes wrong at the next release.
+func TestComparisonsNameTheirRelease(t *testing.T) {
+	relative := regexp.MustCompile(`(?im)^\|.*((latest|last|previous) release|this build).*$`)
+	for _, page := range []string{benchmarks, "docs/performance.md"} {
+		for _, row := range relative.FindAllString(testutil.ReadFile(t, page), -1) {
+			t.Errorf("%s: name the release in this row: %s", page, row)
 		}
 	}
 }
