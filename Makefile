@@ -168,7 +168,7 @@ docs-check: docs ## build the manual's site, and type-check and test its scripts
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
 SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|tiers|mutation|owners|internal/.*)
 SEQUENTIAL := $(SEQUENTIAL)|internal/base/(accept|dualjson|loopback|pack|program|textfile)|internal/cartload/(compare|endpoint|report|result)
-SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(released|wallclock))
+SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(racesplit|released|wallclock))
 PROCESSES  := test/(browser|chaos|deploy|handbook|smoke|e2e/(partition|platform|rolling))
 race_packages = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags '$(1)' ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
 # These are not instrumented: SQLite, which is translated C whose memory the detector cannot see, and the arithmetic of TLS
@@ -177,20 +177,18 @@ UNINSTRUMENTED := $(addprefix modernc.org/,sqlite/lib libc memory) $(addprefix c
 # Only cartd's own uses of unsafe.Pointer are checked. Omitting DWARF shortens the build.
 RACE_FLAGS := -race '-gcflags=all=-dwarf=false -d=checkptr=0' -gcflags=./...=-dwarf=false \
 	$(foreach package,$(UNINSTRUMENTED),'-gcflags=$(package)=-dwarf=false -race=false')
-RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m
-# The detector crashes if two threads fire timers of one synctest bubble at once (go.dev/issue/78156). On one thread, it still
-# reports unsynchronized accesses. The packages in test/e2e have no bubbles, and keep all threads.
-RACE_SYNCTEST := $(RACE) -cpu 1
-E2E_PATTERNS   = ./test/e2e/% $(shell $(GO) list -m)/test/e2e/%
+# racesplit adds -cpu 1 for the tests that enter a synctest bubble, which can crash the detector on several threads.
+RACESPLIT := $(CURDIR)/bin/racesplit
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -exec '"$(RACESPLIT)"' -vet=off -timeout 20m
 
-race: with_bubbles = $(filter-out $(E2E_PATTERNS),$(call race_packages,e2e))
-race: without_bubbles = $(filter $(E2E_PATTERNS),$(call race_packages,e2e))
-race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
-	@$(if $(with_bubbles),$(RACE_SYNCTEST) -tags e2e $(with_bubbles))
-	@$(if $(without_bubbles),$(RACE) -tags e2e $(without_bubbles))
+racesplit:
+	@$(GO) build -buildvcs=false -o '$(RACESPLIT)' ./internal/testutil/racesplit
 
-race-short: ## like race, for the default tier and the tests of a cluster
-	@$(RACE_SYNCTEST) $(call race_packages,)
+race: racesplit ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
+	@$(RACE) -tags e2e $(call race_packages,e2e)
+
+race-short: racesplit ## like race, for the default tier and the tests of a cluster
+	@$(RACE) $(call race_packages,)
 	@$(RACE) -tags e2e ./test/e2e/cluster
 
 # Repeating all tests in full would take days.
