@@ -35,8 +35,15 @@ SLOWEST := ./test/sim ./test/e2e/...
 # The steps of .ci/run, in order. Both tiers begin with the source checks and `go test ./...`.
 SOURCE_CHECKS  := fmt-check lint generate-check web-check browsers-check client-check openapi-check python-check workflow-check docs-check
 CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-latest released-latest
-RELEASE_CHECKS := race e2e-short compat inputs previous upgrade released chaos-short handbook patroni chaos-payments chaos-link postgres-18 mutation \
-	fuzz-smoke endure-short example-check guide-check agents-check webkit-check site-check deploy-check peers-check build module-check package-check
+
+# The parts of the release tier can run side by side. Keep each under an hour on two cores. The first part also has the
+# source checks and `go test ./...`.
+RELEASE_PARTS  := code system delivery
+PART_code      := race compat mutation fuzz-smoke site-check build module-check
+PART_system    := e2e-short postgres-18 peers-check webkit-check endure-short patroni chaos-payments chaos-link chaos-short
+PART_delivery  := inputs previous upgrade released package-check example-check guide-check agents-check deploy-check handbook
+RELEASE_CHECKS := $(foreach part,$(RELEASE_PARTS),$(PART_$(part)))
+
 # These run the tests that are skipped without a flag, because they take too long for a tier or need a quiet machine.
 LONG_RUNS      := soak machine-check bench-cartload bench-fill bench-flood bench-scale
 
@@ -73,6 +80,10 @@ change-checks:
 	@echo $(CHANGE_CHECKS)
 release-checks:
 	@echo $(RELEASE_CHECKS)
+release-parts:
+	@echo $(RELEASE_PARTS)
+$(RELEASE_PARTS:%=release-checks-%): release-checks-%:
+	@echo $(PART_$*)
 long-runs:
 	@echo $(LONG_RUNS)
 

@@ -12,7 +12,11 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [code, system, delivery] # RELEASE_PARTS in the Makefile
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
@@ -27,7 +31,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run release
+      - run: .ci/run release ${{ matrix.part }}
 
   full-size:
     runs-on: ubuntu-latest

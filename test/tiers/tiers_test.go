@@ -29,7 +29,7 @@ func TestEveryTestIsInATier(t *testing.T) {
 	release := append(parseCommands(defaultTier, ""), commandsOf(t, "release-checks")...)
 	longRuns := commandsOf(t, "long-runs")
 	for _, test := range unrun(tests, release, longRuns) {
-		t.Errorf("%s runs in no tier; change its name, its build tag or its conditions, or a target in RELEASE_CHECKS", test)
+		t.Errorf("%s runs in no tier; change its name, its build tag or its conditions, or a target of the release tier", test)
 	}
 	for _, c := range slices.Concat(commandsOf(t, "change-checks"), release, longRuns) {
 		if !slices.ContainsFunc(tests, c.runs) {
