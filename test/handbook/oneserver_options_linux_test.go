@@ -41,7 +41,7 @@ func agentsWith(serveHTTPS func(*machine)) func(*testing.T, *handbook.Operator) 
 func limitTotalTraffic(t *testing.T, o *handbook.Operator) {
 	const burst = 5
 	m := newServer(t, o)
-	lower := strings.NewReplacer("rate=5000r/s", "rate=1r/m", "burst=5000", "burst=5")
+	lower := strings.NewReplacer("rate=1000r/s", "rate=1r/m", "burst=1000", "burst=5")
 	m.write("/etc/nginx/conf.d/cartd-limit.conf", lower.Replace(o.Section("Limit the total traffic").Block("limit_req")))
 	serveWithNginx(m)
 	startBackEnd(t, o)

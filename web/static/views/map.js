@@ -14,7 +14,7 @@ export function RegionMap() {
     <div class="map">
       <header>
         <h1>Break the network</h1>
-        <p>Choose a region, a node or a link. The shops stay open whatever you do.</p>
+        <p>Choose a region, a node or a link.</p>
       </header>
       <${Drawing} state=${now} />
       <section aria-label="Situations">
