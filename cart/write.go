@@ -92,21 +92,31 @@ func (s *Service) writeOrCreate(ctx context.Context, q *Request, edit editFunc) 
 
 // write is the path of every write to an existing cart. It loads the cart, authorizes the caller, waits for the
 // caller's context, calls edit under the cart's write lock, and waits until the result is durable.
+//
+// The cart is unlocked during each wait and during edit, so a peer's change, even an erasure, can arrive between the
+// steps. "The write path" in docs/architecture.md follows a write through the other packages.
 func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result, error) {
 	r, err := s.acquireFor(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return Result{}, err
 	}
 	defer r.Unlock()
+
+	// Authorize first, because the outcome of the wait below reveals which events the cart has.
 	if err := s.authorizeWrite(ctx, r, q.Access); err != nil {
 		return Result{}, err
 	}
+
+	// Catch up with the client before editing: a removal can cancel only the entries that this replica has.
 	if err := r.AwaitLatestContext(ctx, q.Context); err != nil {
 		return Result{}, err
 	}
 	if r.Latest().Erased { // during the wait
 		return Result{}, s.authorizeWrite(ctx, r, q.Access)
 	}
+
+	// The write lock spans Edit and Append. Otherwise two requests could start from the same state, and give different
+	// events the same dot.
 	var result Result
 	var ch *resident.Change
 	err = r.WriteExclusively(ctx, func() error {
@@ -114,14 +124,21 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		if from.Erased {
 			return rules.ErrNotFound
 		}
+
 		outcome, err := r.Edit(s.editor(q.Access), edit)
 		result.Steps, result.Replayed = outcome.Steps, outcome.Replayed
 		if err != nil || outcome.Delta == nil {
 			return err
 		}
+
+		// Check after the edit, because a replay writes nothing and can succeed on a node that cannot write. Check before
+		// Append, which cannot be undone.
 		if err := cmp.Or(s.env.Clock.CheckWritable(), r.CheckWritable(q.Durability)); err != nil {
 			return err
 		}
+
+		// If a shopper has claimed this cart from a shopping agent, the delta must not reach a replica before that claim.
+		// The replica could otherwise show it to a rival claimant.
 		handoff.Depend(from, outcome.Delta)
 		ch = r.Append(outcome.Delta, from, outcome.State, q.Durability)
 		result.Before, result.State = from, ch.State()
@@ -131,6 +148,9 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		}
 		return nil
 	})
+
+	// Wait outside the write lock, so that the cart's next writes can share a frame or a commit with this one. Then
+	// authorize again, because the state may include a rival claim that arrived after the first check.
 	if ch != nil {
 		result.Reached, err = r.Await(ctx, ch, q.Durability)
 		if err := cmp.Or(err, s.reauthorize(result.State, q.Access)); err != nil {
@@ -138,10 +158,14 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		}
 		return result, nil
 	}
+
+	// Nothing was written. These errors only ask for another attempt, so they need not wait.
 	if errors.Is(err, errLookUp) || isNotDurable(err) {
 		return Result{}, err
 	}
-	// A rejection or a replay reveals the state that it observed, so that state must be durable first.
+
+	// A rejection or a replay reveals the state that it observed, so that state must be durable first. Otherwise a
+	// retry could acknowledge a write that is still only in this node's memory.
 	reached, durable := r.AwaitDurable(ctx, q.Durability)
 	switch {
 	case !durable:
@@ -152,6 +176,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	case r.Durable().Erased:
 		return Result{}, rules.ErrNotFound
 	}
+
 	if err := s.reauthorize(r.Durable(), q.Access); err != nil {
 		return Result{}, err
 	}

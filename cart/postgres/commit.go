@@ -291,6 +291,7 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 	if cap(s.buf) > maxBufferBytes {
 		s.buf = nil
 	}
+
 	// The order keeps the database consistent after every statement. A delta is inserted as a fragment before a
 	// snapshot without it is written, and the fragment is deleted only after a snapshot with it is written.
 	if err := s.insertFragmentsLocked(ctx, c, plan.fragments); err != nil {
@@ -300,6 +301,7 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 	if err != nil {
 		return nil, err
 	}
+
 	left, err = confirmRows(ctx, c, plan.unchanged)
 	if err != nil {
 		return nil, err
@@ -309,6 +311,8 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 			left = append(left, w.p)
 		}
 	}
+
+	// A cart that lost its compare-and-set keeps its fragments, because the winner's snapshot may not include them.
 	conflicted := make(map[rules.ID]bool)
 	for _, p := range left {
 		p.mustRead, conflicted[p.id] = true, true
@@ -317,6 +321,7 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 	if err := s.deleteFragments(ctx, c, obsolete); err != nil {
 		return nil, err
 	}
+
 	if err := done(); err != nil {
 		return nil, err
 	}

@@ -21,6 +21,10 @@ type Offer struct {
 }
 
 // OfferLine is a line of an offer. Its fields correspond to those of a [LineView], with nil for absent values.
+//
+// The order of the fields is a stored format: the ledger encodes this struct, like [Offer], as a msgpack array without
+// field names. Do not add, remove or reorder fields, or stored checkouts would be misread or fail to decode. New data
+// belongs in the extensions in cart/checkout/row_extensions.go.
 type OfferLine struct {
 	ID                  LineID
 	SKU                 string

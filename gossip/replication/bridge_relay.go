@@ -243,6 +243,7 @@ func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 	if held {
 		p.recv.slots = append(p.recv.slots, slot)
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from := c.remoteLocked(r, x.origin); from != nil && x.item.kind == kindState {
@@ -254,11 +255,14 @@ func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 	if held && x.item.kind == kindState {
 		c.noteCartFilledLocked(x.item.id)
 	}
+
 	if held && x.process != 0 {
 		toOwners := *x
 		toOwners.process, toOwners.receipt = 0, 0
 		c.relayToOwnersLocked(r, slot, entry{encoded: toOwners.encode()})
 	}
+
+	// The receipt counts toward a write's durability, so a node that is about to stop does not report the change as held.
 	if x.receipt != 0 {
 		reply := item{kind: kindReceipt, n: x.receipt, m: flag(held && !c.draining)}
 		c.sendToRegionLocked(r, &envelope{process: x.origin, durable: true, item: reply})

@@ -29,6 +29,8 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	fresh, err := c.handleHeaderLocked(p, &r, len(frame))
 	c.mu.Unlock()
 
+	// Report the changes that the peer has acknowledged. The callbacks, like the delivery of items below, lock carts.
+	// Both must run without c.mu, because a writer holds its cart's lock when it calls Replicate.
 	for _, held := range p.recv.held {
 		held(start)
 	}
@@ -36,8 +38,11 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	if err != nil || !fresh {
 		return err
 	}
+
 	todo, err := c.handleItems(p, &r)
 
+	// Account for the delivered items even if the link has since failed, because this node has them either way. Changes
+	// in a slot that it does not own must reach the owners, and fetches must find them here until then.
 	c.mu.Lock()
 	for _, slot := range p.recv.slots {
 		c.keepForOwnersLocked(slot)
@@ -53,6 +58,8 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	if c.usesLog && rejectedLocalChange { // otherwise the current session would count the rejected changes as received
 		c.markNeedsSyncLocked(p, "this node rejected a change")
 	}
+
+	// Each link numbers its frames anew, so recording this frame on a newer link would acknowledge a different one.
 	if p.generation != link {
 		c.mu.Unlock()
 		return errDown
@@ -63,11 +70,15 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 		c.mu.Unlock()
 		return err
 	}
+
+	// Only now may Next acknowledge the frame. The sender counts this node as a holder of every change in it that is not
+	// rejected, so the frame's number and its rejections are recorded together.
 	p.in.record(p.recv.header.seq, p.recv.rejections)
 	p.counters.Refused += uint64(len(p.recv.rejections))
 	finished := c.dispatchLocked(p, todo)
 	c.o.Wake(p.start)
 	c.mu.Unlock()
+
 	finished.notify()
 	return nil
 }

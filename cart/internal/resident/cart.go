@@ -196,7 +196,8 @@ func (r *Cart) concealLocked() {
 	r.resendLocked()
 }
 
-// acknowledge records that the peer with the start id holder has c.
+// acknowledge records that the peer with the start id holder has c. If that makes c durable, it wakes the request in
+// [Cart.Await].
 func (r *Cart) acknowledge(c *Change, holder uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -231,6 +232,8 @@ func (r *Cart) confirmLocked(durable extent) {
 
 // advanceLocked makes the leading safe changes of r.pending durable, and unblocks their requests.
 func (r *Cart) advanceLocked() {
+	// Stop at the first change that is not safe. Each state includes all earlier changes, so publishing a later one would
+	// show a write that can still be lost.
 	n, announce := 0, false
 	for n < len(r.pending) && r.pending[n].safe {
 		c := r.pending[n]
@@ -244,6 +247,7 @@ func (r *Cart) advanceLocked() {
 		r.overtakeLocked()
 		return
 	}
+
 	if n == len(r.pending) {
 		r.pending = nil
 	} else {
@@ -251,6 +255,8 @@ func (r *Cart) advanceLocked() {
 		r.overtakeLocked()
 	}
 	r.broadcastLocked()
+
+	// With a tolerance above 1, a peer cannot tell from receiving a change that a write quorum has it.
 	if announce && r.table.Peers.Tolerate > 1 {
 		r.table.announceLocked(r)
 	}

@@ -93,21 +93,30 @@ func (t *Table) holdSafe(id rules.ID, d *crdt.Delta, payload []byte) {
 
 // receive implements Deliver for the decoded delta d. durable reports that d is already known to be durable. peer is
 // the sender's start id, or noPeer.
+//
+// If held is true, the sender may acknowledge the write to its client. By then d must be in a cart or a fragment, neither
+// of which is evicted while it has unsaved changes.
 func (t *Table) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
 	t.observer.Appeared(id, &d.State)
+
 	// With a tolerance of 1, the sender and this node form a write quorum.
 	safe := durable || t.Peers.Tolerate <= 1
 	t.storeTrusted(id) // verify the local store while the sender is still linked
+
 	for {
 		sh := t.shard(id)
 		sh.mu.Lock()
 		r := sh.wakeLocked(id)
+
+		// If the cart is not resident, keep the delta as a fragment, so that the acknowledgement does not wait for the
+		// store. The lookup and the insertion share the shard's lock, so a concurrent load cannot miss the fragment.
 		if r == nil {
 			mayHold, load := sh.screenFragmentLocked(id, d)
 			if mayHold {
 				sh.addFragmentLocked(id, d, payload, safe, peer)
 			}
 			sh.mu.Unlock()
+
 			switch {
 			case load && durable && !mayHold:
 				t.preload(id, payload) // its region may fail before it can send the whole cart
@@ -116,12 +125,17 @@ func (t *Table) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte,
 			}
 			return mayHold, !mayHold
 		}
+
+		// The lock order forbids waiting for a cart under its shard's lock. If the cart is evicted in between, look it up
+		// again, because later requests would not see a change to the evicted copy.
 		sh.mu.Unlock()
 		r.mu.Lock()
 		if r.phase == evicted {
 			r.mu.Unlock()
 			continue
 		}
+
+		// The join also schedules a save on this node, so the change reaches the store even if its author dies.
 		err := t.joinLocked(r, d, safe, peer)
 		if err == nil {
 			r.creditSenderLocked(peer, d)
@@ -132,6 +146,7 @@ func (t *Table) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte,
 			r.confirmLocked(extentOf(&d.State))
 		}
 		r.mu.Unlock()
+
 		switch {
 		case errors.Is(err, crdt.ErrGap):
 			return false, true

@@ -92,6 +92,7 @@ func (t *Table) saveLocked(r *Cart, level urgency) {
 func (r *Cart) Take(batch []store.Change) []store.Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	level := r.queued
 	r.queued = notQueued
 	if !r.dirtyLocked() && !r.confirming {
@@ -102,6 +103,8 @@ func (r *Cart) Take(batch []store.Change) []store.Change {
 		r.table.scheduleFlushLocked(r) // the peers have acknowledged it after all
 		return batch
 	}
+
+	// The commit may still fail, so r.stored is left for Saved to advance. Meanwhile r.taken prevents eviction.
 	c := store.Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.nonEmpty(), Span: r.span}
 	r.taken = r.latest
 	r.unsaved, r.span = nil, nil
@@ -140,6 +143,8 @@ func (r *Cart) Rejected(cause error) (quarantine bool) {
 func (r *Cart) Saved() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	// Only the taken state is saved. Changes that arrived during the commit keep the cart dirty.
 	r.stored = r.stored.join(extentOf(r.taken))
 	r.committed = extentOf(r.taken)
 	r.confirming = false
@@ -151,6 +156,8 @@ func (r *Cart) Saved() {
 		r.table.refreshLocked(r)
 	}
 	r.settleLocked(r.takenAt)
+
+	// The watermark relieves the other holders of saving these changes, so it must not precede the commit.
 	r.table.announceLocked(r)
 }
 

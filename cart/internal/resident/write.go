@@ -114,6 +114,8 @@ func (t *Table) CheckWritable(want store.Durability) error {
 
 // Append adds the local delta d to the pending changes, and starts saving and replicating it. Applying d to base
 // gave state. If base is nil, or a peer's delta has arrived since, d is applied to the latest state instead.
+//
+// Append does not wait. The caller must not acknowledge the change to a client until [Cart.Await] succeeds.
 func (r *Cart) Append(d *crdt.Delta, base, state *crdt.State, want store.Durability) *Change {
 	t := r.table
 	from := r.latest
@@ -124,22 +126,33 @@ func (r *Cart) Append(d *crdt.Delta, base, state *crdt.State, want store.Durabil
 			panic(err) // d was made from a state that r.latest includes
 		}
 	}
+
 	c := &Change{state: state, delta: d, events: extentOf(&d.State), author: true, done: make(chan struct{})}
 	if state == from { // a tombstone absorbs every delta
 		return c
 	}
+
+	// Later writes build on the change from here on, but readers do not see it until it is durable. A cluster on a shared
+	// database only schedules the save; other nodes queue a commit now.
 	r.pushLocked(c)
 	t.recordChangeLocked(r, from, d)
+
 	if t.Mode.Clustered() {
+		// Commit now if the write cannot be acknowledged by peers alone.
 		if want.NeedsDatabase() {
 			t.saveLocked(r, required)
 		} else if t.Mode.SharesStore() && !t.Peers.QuorumReachable() {
 			t.saveLocked(r, tentative)
 		}
+
+		// Replicate reports no failures, so the flusher watches the change and escalates if it stays pending. If neither
+		// the peers nor the database are likely to make it safe, ask other regions without that delay.
 		t.queue.Watch(c)
 		if !t.Peers.QuorumReachable() && !t.databaseCommitting() {
 			c.askRegionsLocked()
 		}
+
+		// Queue the delta under the cart's lock, so that it follows this replica's previous delta, on which it builds.
 		t.Peers.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.acknowledge(c, holder) })
 		r.expectInOtherZoneLocked(d, want)
 	}
@@ -160,9 +173,12 @@ var ErrNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is
 	"retry it with the same Idempotency-Key"}
 
 // Await waits until the local change c is durable and has reached want. It returns the durability reached.
+//
+// An error does not undo c, because peers or the store may already have it, and later changes may build on it.
 func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (store.Reached, error) {
 	t := r.table
 	defer r.endWaitSpanLocked(r.startWaitSpanLocked(ctx), c)
+
 	var stalled <-chan struct{} // with peers, the flusher gives up instead
 	if !t.Mode.Clustered() || want.NeedsDatabase() {
 		stalled = t.committer.Stalled()
@@ -170,14 +186,20 @@ func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (sto
 	r.mu.Unlock()
 	t.Scheduler.Wait(c.done, stalled, ctx.Done())
 	r.mu.Lock()
+
+	// Only c.durable proves success: c.done is also closed when the flusher gives up or the store rejects the cart.
 	if !c.durable || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, c.state, want) {
 		return store.Reached{}, ErrNotDurable
 	}
+
+	// Other regions show this state without a quorum of their own, so it is sent only now that it is durable here.
 	regions, enough := t.awaitRegionsLocked(ctx, r, c.state, want) // the database commit proceeds concurrently
 	if !enough {
 		return store.Reached{}, errTooFewRegions
 	}
 	c.regions = uint8(regions)
+
+	// Peers may have made the change durable before its commit has finished.
 	if want.NeedsDatabase() {
 		r.awaitLocked(ctx, t.committer.Stalled(), func() bool { return r.rejected || r.confirmStoredLocked(c.state) })
 		if !r.storedDurablyLocked(c.state) {
