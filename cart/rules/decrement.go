@@ -2,8 +2,8 @@ package rules
 
 import "cartd/crdt"
 
-// apply subtracts from the units that the caller has seen. If a concurrent set has replaced those, it subtracts from the
-// set's units instead, as it would have if it had arrived first.
+// apply subtracts from the units that the caller has seen. If none are left and the line has a concurrent set, it
+// subtracts from that set, because a decrement that arrives before a set also counts on top of it.
 func (c Decrement) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 	if !e.needsEvent(present) {
 		return nil, nil
@@ -27,14 +27,23 @@ func (e *edit) unitsOfUnseenSet(key string) int64 {
 	line := e.state.Line(key)
 	units := e.state.Quantity(line)
 
+	hasUnseenSet := false
 	for _, entry := range line.Counter {
-		isAdd := entry.Kind == crdt.Increment && entry.N > 0
 		observed := e.event.Context.Has(entry.Dot) || e.event.Also.Has(entry.Dot)
-		if isAdd && !observed && e.state.Counts(entry.Dot) {
+		if observed || !e.state.Counts(entry.Dot) {
+			continue
+		}
+
+		if entry.Kind == crdt.Assignment {
+			hasUnseenSet = true
+		} else if entry.N > 0 {
 			units -= entry.N
 		}
 	}
 
+	if !hasUnseenSet {
+		return 0
+	}
 	return max(0, units)
 }
 

@@ -93,6 +93,22 @@ func TestRetriedDecrementOfAnUnseenSetCountsOnce(t *testing.T) {
 	}
 }
 
+// If a retry subtracted less than the copy that the caller saw, the line has unseen units without a set.
+func TestUnseenRetryIsNotTakenForASet(t *testing.T) {
+	here := create(t, shop{}, addN("A", 1))
+	there := clientOf(t, here.shop, here.state)
+	there.replica = here.replica - 1 // its copy counts
+	here.do(addN("A", 3))
+	here.subtract(nil, "retried", 4)
+	seen := here.contextOf(here.state)
+	there.subtract(nil, "retried", 4)
+	here.state = crdt.Join(here.state, there.state)
+	here.want("A=3")
+
+	here.subtract(seen, "minus", 1)
+	here.want("A=3")
+}
+
 func TestStaleDecrementAndASale(t *testing.T) {
 	for want, later := range map[string]Command{"A=4": setN("A", 5), "A=5": addN("A", 5)} {
 		withAndWithoutKey(t, fmt.Sprintf("%T after the sale", later), func(t *testing.T, key string) {

@@ -196,10 +196,10 @@ func (r reading) raw(line string, observed set) int64 {
 	return sum
 }
 
-// added returns the units that the adds among entries contribute to the cart.
-func (r reading) added(entries set) (units int64) {
+// units sums the entries of one kind that count.
+func (r reading) units(of kind, entries set) (units int64) {
 	entries.each(func(i int) {
-		if e := &r.m.events[i]; e.kind == add && r.counts(i, r.visible) {
+		if e := &r.m.events[i]; e.kind == of && r.counts(i, r.visible) {
 			units += e.n
 		}
 	})
@@ -303,10 +303,10 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 		changes = r.raw(c.line, by.seen) > 0
 		q := max(0, r.raw(c.line, observed))
 		unseen := by.seen.less(observed)
-		unseenSets := live(unseen, func(x *event) bool { return ofLine(x) && x.kind == assign })
-		ofSet := r.raw(c.line, by.seen) - r.added(live(unseen, ofLine))
+		hasUnseenSet := r.units(assign, live(unseen, ofLine)) > 0
+		ofSet := r.raw(c.line, by.seen) - r.units(add, live(unseen, ofLine))
 		switch {
-		case q == 0 && unseenSets.len() > 0 && ofSet > 0:
+		case q == 0 && hasUnseenSet && ofSet > 0:
 			e.n = -min(c.n, ofSet-1)
 			e.entry = e.n < 0
 		case operation == "" && q <= c.n:
