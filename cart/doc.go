@@ -59,7 +59,7 @@
 //     450 ms without either, or 2 s if enough peers are linked, the request fails with [rules.NotDurable]. The change
 //     stays pending, and may still become safe.
 //   - The first owner saves safe changes after 250 ms to 5 s, and sends the others a watermark ([Service.Mark]). They
-//     save the cart if it does not, and immediately if a holder is lost.
+//     save the cart if it does not, and sooner if a holder is lost.
 //   - Anti-entropy recovers lost messages. With a [store.ChangeLog], nodes exchange only unsaved changes
 //     ([Service.UnsavedDigests]), find saved ones in the log, and pull those of remote regions from their logs
 //     ([Service.Answer]). Otherwise they index all carts, compare digests and exchange whole states ([Service.Digests],
