@@ -215,9 +215,16 @@ func (p *parser) cartPatch() (c rules.Update) {
 func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAllowed) []rules.Step {
 	var quantity, delta *int64
 	var described bool
-	var flag string // the name of a field that requires unit_price
+	var flag string    // the name of a field that requires unit_price
+	var nulls []string // the quantity fields that are null
 	describe := rules.Describe{Line: line}
 	p.Object(func(name string) {
+		isQuantity := name == "quantity" || name == "quantity_delta"
+		if isQuantity && p.Null() {
+			nulls = append(nulls, name)
+			return
+		}
+
 		switch name {
 		case "quantity":
 			n := p.Integer()
@@ -245,12 +252,17 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	// Update the price and metadata first, because the quantity change may remove the line.
 	steps := []rules.Step{{Command: describe}}
 	counted := quantity != nil || delta != nil
+	empty := !counted && !described && !priced
 	switch {
+	case empty && len(nulls) > 0:
+		for _, name := range nulls {
+			p.InvalidMember(name, "expected an integer")
+		}
 	case quantity != nil && delta != nil:
 		p.Invalid("the fields quantity and quantity_delta cannot be combined")
 	case flag != "" && !priced: // also if it is false, which would not withdraw the flag
 		p.InvalidMember(flag, "the field "+flag+" belongs to a price; send it with unit_price")
-	case !counted && !described && !priced:
+	case empty:
 		p.Invalid("one of quantity, quantity_delta, unit_price or metadata is required")
 	case quantity != nil:
 		steps = append(steps, rules.Step{Command: rules.Set{Line: line, Quantity: *quantity}})

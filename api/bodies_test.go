@@ -75,6 +75,39 @@ func TestNullEqualsOmitted(t *testing.T) {
 	s.do("POST", "/v1/carts", `{"currency":"EUR","colour":null}`).want(http.StatusBadRequest)
 }
 
+// Generated clients may send null for the quantities that their caller did not set.
+func TestLinePatchWithNullQuantities(t *testing.T) {
+	s := open(t, dev)
+	patch := func(body string) response {
+		c := s.create(`{"currency":"EUR","line_items":[{"sku":"A","quantity":2}]}`)
+		return s.do("PATCH", c.path+"/line-items/"+c.LineItems[0].ID, body)
+	}
+
+	for body, want := range map[string]int64{
+		`{"quantity":5,"quantity_delta":null}`:                              5,
+		`{"quantity":0,"quantity_delta":null}`:                              0,
+		`{"quantity":null,"quantity_delta":-1}`:                             1,
+		`{"quantity":null,"quantity_delta":null,"metadata":{"gift":"yes"}}`: 2,
+		`{"quantity":null,"unit_price":{"amount":1,"currency":"EUR"}}`:      2,
+	} {
+		if got := patch(body).want(http.StatusOK).cart().TotalQuantity; got != want {
+			t.Errorf("%s left %d units, want %d", body, got, want)
+		}
+	}
+
+	for body, want := range map[string][]string{
+		`{"quantity":null}`:                       {"/quantity"},
+		`{"quantity_delta":null}`:                 {"/quantity_delta"},
+		`{"quantity":-1,"quantity_delta":null}`:   {"/quantity"},
+		`{"quantity":0,"quantity_delta":0}`:       {""},
+		`{"quantity":null,"quantity_delta":null}`: {"/quantity", "/quantity_delta"},
+	} {
+		if got := patch(body).want(http.StatusUnprocessableEntity).pointers(); !slices.Equal(got, want) {
+			t.Errorf("%s has errors at %q, want %q", body, got, want)
+		}
+	}
+}
+
 func TestTextRoundTrips(t *testing.T) {
 	s := open(t, dev)
 	for _, r := range "\n\r\t\u0085\u200e\u200f\u061c\u202a\u202e\u2066\u2069" {

@@ -13,6 +13,9 @@ info:
     `Cart-Context` to your next request, and give each write an `Idempotency-Key` so that it is safe to retry. Amounts
     are integers in minor units, such as cents. Errors are RFC 9457 problem details.
 
+    A page or web view on another origin must be listed in `--cors-origin`. That includes an app's own scheme, as in
+    `capacitor://localhost`.
+
     Any response may have `Cart-Forwarded: true`, which tells a load balancer that another node served the request.
 servers:
   - url: /
@@ -383,6 +386,8 @@ paths:
         Updates a line's quantity, price or metadata. Send `quantity` to set the quantity, or `quantity_delta` to
         increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
         the cart.
+
+        A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
 
         Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
         the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
@@ -2168,6 +2173,13 @@ components:
         prices and complete the customer's checkouts, and is not rate limited. Other callers that send this header get a
         403, unless the node runs with `--dev`.
 
+        Omit this header for a visitor who is not logged in. Some generated clients fill it in by themselves:
+
+        - If it repeats the request's API key, the routes under `/v1/me` return 400. On other routes it still limits the
+          key's access, and that 400 replaces a 403 or 404.
+        - If it is `undefined`, the routes under `/v1/me` return 400.
+        - `null` and `None` can be real IDs, so the node accepts them and logs a warning.
+
     Shopper:
       type: apiKey
       in: header
@@ -2280,6 +2292,10 @@ components:
         The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
         client has seen. No node then returns an older state, and a write affects only those changes. For example,
         removing a line keeps any units that another client added in the meantime.
+
+        Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+        devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+        A node then applies the writes in the order in which they reach it.
 
         A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
         then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -2511,6 +2527,7 @@ components:
         - A body must be uncompressed UTF-8 JSON, without unknown fields, duplicate keys, trailing data, or control
           characters other than line breaks and tabs.
         - A single-valued header must not be repeated.
+        - `Cart-Customer` must not be the request's API key or `undefined`; see the `CartCustomer` security scheme.
         - On the list and merge endpoints, a query parameter must not be unknown or repeated.
 
         Malformed HTTP requests are rejected before they reach the API. They get a one-line text response with status
@@ -4088,11 +4105,14 @@ components:
       type: object
       additionalProperties: false
       minProperties: 1
-      not: {required: [quantity, quantity_delta]}
+      not:
+        required: [quantity, quantity_delta]
+        properties: {quantity: {type: integer}, quantity_delta: {type: integer}}
       properties:
         quantity:
           description: The new quantity, up to the quantity limit (9,999 by default). 0 removes the line.
           type: integer
+          nullable: true
           minimum: 0
           maximum: 1000000
         quantity_delta:
@@ -4100,6 +4120,7 @@ components:
             The number of units to add, or to subtract if negative, up to the quantity limit. The line is removed if no
             units remain.
           type: integer
+          nullable: true
           minimum: -1000000
           maximum: 1000000
         unit_price:

@@ -191,6 +191,11 @@ func (g *generator) complete(s *openapi3.Schema, o object) object {
 			g.fill(s, o, name)
 		}
 	}
+	// A line patch needs more than a null quantity. The document states this only in prose.
+	isLinePatch := s.Properties["quantity_delta"] != nil
+	if isLinePatch && !slices.ContainsFunc(sortedKeys(s.Properties), present) {
+		g.fill(s, o, "metadata")
+	}
 	for _, flag := range priceFlags {
 		if price, said := o["unit_price"]; said && price == nil && present(flag) {
 			delete(o, flag)

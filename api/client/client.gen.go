@@ -2050,6 +2050,8 @@ type ClientInterface interface {
 	// increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 	// the cart.
 	//
+	// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
+	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
 	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
@@ -2067,6 +2069,8 @@ type ClientInterface interface {
 	// Updates a line's quantity, price or metadata. Send `quantity` to set the quantity, or `quantity_delta` to
 	// increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 	// the cart.
+	//
+	// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
@@ -2712,6 +2716,8 @@ func (c *Client) RemoveLineItem(ctx context.Context, cartID CartID, lineItemID L
 // increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 // the cart.
 //
+// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
+//
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
 // has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
@@ -2739,6 +2745,8 @@ func (c *Client) UpdateLineItemWithBody(ctx context.Context, cartID CartID, line
 // Updates a line's quantity, price or metadata. Send `quantity` to set the quantity, or `quantity_delta` to
 // increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 // the cart.
+//
+// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
@@ -4655,6 +4663,8 @@ type ClientWithResponsesInterface interface {
 	// increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 	// the cart.
 	//
+	// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
+	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
 	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
@@ -4672,6 +4682,8 @@ type ClientWithResponsesInterface interface {
 	// Updates a line's quantity, price or metadata. Send `quantity` to set the quantity, or `quantity_delta` to
 	// increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 	// the cart.
+	//
+	// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
@@ -5873,6 +5885,8 @@ func (c *ClientWithResponses) RemoveLineItemWithResponse(ctx context.Context, ca
 // increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 // the cart.
 //
+// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
+//
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
 // has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
@@ -5896,6 +5910,8 @@ func (c *ClientWithResponses) UpdateLineItemWithBodyWithResponse(ctx context.Con
 // Updates a line's quantity, price or metadata. Send `quantity` to set the quantity, or `quantity_delta` to
 // increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
 // the cart.
+//
+// A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or

@@ -171,6 +171,8 @@ export interface paths {
          *     increase or decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in
          *     the cart.
          *
+         *     A `null` in `quantity` or `quantity_delta` is the same as omitting the field. A body with nothing else returns 422.
+         *
          *     Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
          *     the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
          *     has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
@@ -2739,6 +2741,7 @@ export interface components {
          *     - A body must be uncompressed UTF-8 JSON, without unknown fields, duplicate keys, trailing data, or control
          *       characters other than line breaks and tabs.
          *     - A single-valued header must not be repeated.
+         *     - `Cart-Customer` must not be the request's API key or `undefined`; see the `CartCustomer` security scheme.
          *     - On the list and merge endpoints, a query parameter must not be unknown or repeated.
          *
          *     Malformed HTTP requests are rejected before they reach the API. They get a one-line text response with status
@@ -3257,6 +3260,10 @@ export interface components {
          *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
          *     removing a line keeps any units that another client added in the meantime.
          *
+         *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+         *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+         *     A node then applies the writes in the order in which they reach it.
+         *
          *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
          *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
          *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -3592,6 +3599,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -3670,6 +3681,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -3769,6 +3784,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -3900,6 +3919,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4018,6 +4041,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4119,6 +4146,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -4226,6 +4257,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -4352,6 +4387,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4461,6 +4500,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4569,6 +4612,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -4717,6 +4764,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4773,6 +4824,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -4828,6 +4883,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -5036,6 +5095,10 @@ export interface operations {
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
                  *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
                  *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
@@ -5090,6 +5153,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
@@ -6020,6 +6087,10 @@ export interface operations {
                  * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
                  *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
                  *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
                  *
                  *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
                  *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
