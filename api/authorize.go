@@ -4,6 +4,9 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // WWW-Authenticate challenges for 401 responses. [RFC 6750, 3]
@@ -18,28 +21,39 @@ var errUnauthorized = &problem{
 	header: invalidTokenChallenge,
 }
 
-// authorize is middleware that rejects a request whose credentials are invalid or insufficient for its route. Invalid
+// authorize returns middleware that rejects a request whose credentials are invalid or insufficient for its route. Invalid
 // credentials are not treated as anonymous, because that would hide a misconfiguration. Access to an individual cart is
 // checked later, by package cart.
-func (s *Server) authorize(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := callerOf(w)
-		err := c.authErr
-		if err == nil {
-			err = c.checkAgent(r)
-		}
-		if err == nil {
-			err = c.resolveCustomer(r)
-		}
-		if err == nil {
-			err = c.checkRoute(r)
-		}
-		if err != nil {
-			s.fail(w, r, err)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+func (s *Server) authorize() MiddlewareFunc {
+	warning := &rate.Sometimes{Interval: time.Minute}
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			c := callerOf(w)
+			if err := c.authorize(r); err != nil {
+				s.fail(w, r, err)
+				return
+			}
+			s.warnOfNullCustomer(c, warning)
+			next.ServeHTTP(w, r)
+		})
+	}
+}
+
+// authorize determines the caller's customer, and returns a problem if the caller may not send r.
+func (c *caller) authorize(r *http.Request) error {
+	if c.authErr != nil {
+		return c.authErr
+	}
+	if err := c.checkMistakenCustomer(r); err != nil {
+		return err
+	}
+	if err := c.checkAgent(r); err != nil {
+		return err
+	}
+	if err := c.resolveCustomer(r); err != nil {
+		return err
+	}
+	return c.checkRoute(r)
 }
 
 // audience is the class of callers that may use a route.

@@ -16,7 +16,7 @@ import (
 )
 
 // caller holds the identity and permissions of a request's sender. It is filled in once, by identify and
-// resolveCustomer, and is read-only afterward.
+// authorize, and is read-only afterward.
 type caller struct {
 	auth    *authenticator // for rechecking credentials during a long stream
 	dev     bool           // trusted without an API key (--dev)
@@ -33,6 +33,8 @@ type caller struct {
 	customer  string    // customer ID, from the JWT or Cart-Customer
 	jwt       string    // unverified until resolveCustomer has run
 	jwtExpiry time.Time // when the JWT stops being accepted
+
+	keyAsCustomer bool // Cart-Customer contains an API key
 
 	platform  bool   // a shopping agent's request comes from an address in Guard.Platforms
 	agentCart string // the id, with its key, of the cart that a shopping agent's request names

@@ -137,8 +137,9 @@ func (s *Server) guards(o Options, counters limitCounters) (direct, streams chi.
 		o.Streams = new(atomic.Int64)
 	}
 	streams = append(streams, s.limitInFlight(o.Streams, g.Streams, "event streams"))
-	direct = append(direct, s.authorize, s.rejectUntilUpgraded)
-	streams = append(streams, s.authorize, s.rejectUntilUpgraded)
+	authorize := s.authorize()
+	direct = append(direct, authorize, s.rejectUntilUpgraded)
+	streams = append(streams, authorize, s.rejectUntilUpgraded)
 	if g.DailyCarts > 0 || g.DailyBytes > 0 {
 		direct = append(direct, s.limitWrites(g, counters))
 	}

@@ -157,6 +157,9 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if hidesLostAttempt(w, p.kind.status, p.kind.name) {
 		p = problemOf(errOutcomeUnknown)
 	}
+	if s.hidesKeyAsCustomer(w, p.kind.status) {
+		p = errKeyAsCustomer
+	}
 	if p.kind == internalError {
 		s.logFailure(w, r, err)
 	}

@@ -328,6 +328,11 @@ func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (respon
 		y.server.fail(y.w, y.in, errOutcomeUnknown)
 		return true
 	}
+	if y.server.hidesKeyAsCustomer(y.w, response.StatusCode) {
+		y.w.Header()["Cart-Forwarded"] = isForwarded
+		y.server.fail(y.w, y.in, errKeyAsCustomer)
+		return true
+	}
 	exchangeOf(y.w).shed = problem == overloaded.name // owners have no other limit
 	y.copyHeader(response)
 	y.w.Write(body.Bytes()) // an error means that the client disconnected
