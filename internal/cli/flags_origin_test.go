@@ -43,6 +43,17 @@ func TestOrigins(t *testing.T) {
 		{"http://[::ffff:10.0.0.7]", "http://[::ffff:a00:7]"},
 		{"*", "https://any.example"},
 
+		{"capacitor://localhost", "capacitor://localhost"},
+		{"ionic://localhost", "ionic://localhost"},
+		{"tauri://localhost", "tauri://localhost"},
+		{"app://.", "app://."},
+		{"app://-", "app://-"},
+		{"app://localhost:443", "app://localhost:443"},
+		{"app://localhost:0", "app://localhost:0"},
+		{"com.example.shop-2://app", "com.example.shop-2://app"},
+		{"hats://localhost", "hats://localhost"},
+		{"Capacitor://LocalHost/", "capacitor://localhost"},
+
 		{"https://shop.example/cart", ""},
 		{"https://shop.example//", ""},
 		{"https://shop.example?", ""},
@@ -66,6 +77,25 @@ func TestOrigins(t *testing.T) {
 		{"http://*.[::1]", ""},
 		{"http://[fe80::1%25eth0]", ""},
 		{"ftp://shop.example", ""},
+		{"FTP://shop.example", ""},
+		{"wss://shop.example", ""},
+		{"file://shop.example", ""},
+		{"htp://shop.example", ""},
+		{"htps://shop.example", ""},
+		{"htpss://shop.example", ""},
+		{"httsp://shop.example", ""},
+		{"httpss://shop.example", ""},
+		{"httpd://shop.example", ""},
+		{"hxxps://shop.example", ""},
+		{"*://shop.example", ""},
+		{"https://https://shop.example", ""},
+		{"://shop.example", ""},
+		{"localhost:3000", ""},
+		{"capacitor://", ""},
+		{"capacitor:localhost", ""},
+		{"capacitor://*", ""},
+		{"capacitor://localhost/cart", ""},
+		{"capacitor://user@localhost", ""},
 		{"shop.example", ""},
 		{"null", ""},
 		{"", ""},
@@ -86,5 +116,26 @@ func TestOrigins(t *testing.T) {
 		if got := w.Header().Get("Access-Control-Allow-Origin"); got != test.sent && got != "*" {
 			t.Errorf("%q: the origin %s is rejected, want it allowed", test.setting, test.sent)
 		}
+	}
+}
+
+func TestAppOriginAllowsNoOther(t *testing.T) {
+	c := mustParse(t, "--cors-origin", "capacitor://localhost")
+	node := api.New(api.Options{Guard: c.guard()})
+	for _, origin := range []string{"capacitor://other", "capacitor://localhost:80", "ionic://localhost", "https://localhost", "null"} {
+		r := httptest.NewRequest("GET", "/readyz", nil)
+		r.Header.Set("Origin", origin)
+		w := httptest.NewRecorder()
+		node.ServeHTTP(w, r)
+		if w.Header().Get("Access-Control-Allow-Origin") != "" {
+			t.Errorf("the origin %s is allowed", origin)
+		}
+	}
+}
+
+// cartd init derives the URLs of the shop's endpoints from its site.
+func TestAppOriginIsNotASite(t *testing.T) {
+	if u, ok := parseSite("capacitor://localhost"); ok {
+		t.Errorf("got the site %s, want none", u)
 	}
 }

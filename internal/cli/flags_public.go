@@ -298,7 +298,7 @@ func parsePrefix(text string) (netip.Prefix, error) {
 }
 
 var errInvalidOrigin = errors.New("not a valid origin: " +
-	"use * or a form such as https://shop.example or https://*.shop.example, without a path")
+	"use * or a form such as https://shop.example, https://*.shop.example or capacitor://localhost, without a path")
 
 // normalizeOrigin converts a --cors-origin value to the form that browsers send in the Origin header, because origins
 // are compared byte for byte. The value may be * for all origins, and its host may start with *. for all subdomains.
@@ -309,8 +309,8 @@ func normalizeOrigin(text string) (string, error) {
 	}
 	scheme, address, _ := strings.Cut(text, "://")
 	address, wildcard := strings.CutPrefix(address, "*.")
-	u, ok := parseHTTPURL(scheme + "://" + address)
-	valid := ok && strings.TrimPrefix(u.Path, "/") == "" && !strings.ContainsAny(address, "?#")
+	u, err := url.Parse(scheme + "://" + address)
+	valid := err == nil && u.User == nil && isPageScheme(u.Scheme) && strings.TrimPrefix(u.Path, "/") == "" && !strings.ContainsAny(address, "?#")
 	if !valid {
 		return "", errInvalidOrigin
 	}
@@ -325,10 +325,26 @@ func normalizeOrigin(text string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("not a valid origin: invalid port %s", u.Port())
 	}
-	if u.Port() != "" && port != defaultPorts[u.Scheme] {
+	defaultPort, hasDefault := defaultPorts[u.Scheme]
+	isDefault := hasDefault && port == defaultPort
+	if u.Port() != "" && !isDefault {
 		host += ":" + strconv.FormatUint(port, 10)
 	}
 	return u.Scheme + "://" + host, nil
+}
+
+// isPageScheme reports whether a page's origin can have the given lowercase scheme. An app can choose any scheme for its
+// web view, so only likely mistakes are rejected.
+func isPageScheme(scheme string) bool {
+	switch scheme {
+	case "http", "https":
+		return true
+	case "", "ftp", "ftps", "sftp", "ws", "wss", "file", "hxxp", "hxxps":
+		return false
+	}
+	hasOneTypo := min(editDistance(scheme, "http"), editDistance(scheme, "https")) == 1
+	isJumbled := strings.Trim(scheme, "htps") == "" && editDistance(scheme, "https") == 2 // such as htpss
+	return !hasOneTypo && !isJumbled
 }
 
 // parseHTTPURL parses text, and reports whether it is an http or https URL without credentials.
