@@ -78,3 +78,26 @@ func TestProductsFallback(t *testing.T) {
 		}
 	}
 }
+
+// Docker creates a directory if the source of a bind mount is missing.
+func TestRepairedProductsPathIsReloaded(t *testing.T) {
+	c := fallbackConfig(t)
+	whileRunning(t, c, func(*Node) {})
+	if err := errors.Join(os.Remove(c.Catalog.File), os.Mkdir(c.Catalog.File, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+
+	whileRunning(t, c, func(n *Node) {
+		awaitSummary(t, status.AtRisk, "started with the last accepted products", n)
+		if err := os.Remove(c.Catalog.File); err != nil {
+			t.Fatal(err)
+		}
+		awaitSummary(t, status.AtRisk, "no such file", n)
+
+		filetest.ReplaceAged(t, c.Catalog.File, filetest.Products("ABC"), time.Hour)
+		awaitSummary(t, status.OK, "ok", n)
+		if got := n.catalog.Load().Len(); got != 3 {
+			t.Errorf("got %d prices, want 3", got)
+		}
+	})
+}

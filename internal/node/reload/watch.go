@@ -46,11 +46,12 @@ type rejectedChangeError struct{ error }
 // partialLoadError means that a file has errors, but its valid entries have replaced the previous contents anyway.
 type partialLoadError struct{ error }
 
-// Run reloads the file periodically and on SIGHUP until ctx is done. It returns immediately if the file is not a
-// regular file, because a pipe, for example, cannot be read twice.
+// Run reloads the file periodically and on SIGHUP until ctx is done. It returns immediately for a special file such
+// as a pipe, which cannot be read twice. A directory is polled like a missing file, because a file may replace it.
 func (w *Watch) Run(ctx context.Context) {
 	info, err := os.Stat(w.file)
-	if err == nil && !info.Mode().IsRegular() {
+	isSpecial := err == nil && !info.Mode().IsRegular() && !info.IsDir()
+	if isSpecial {
 		w.log.Info("not a regular file; it was read at startup and will not be reloaded", "file", w.file)
 		return
 	}
