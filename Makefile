@@ -39,7 +39,7 @@ CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-late
 # The parts of the release tier can run side by side. Keep each under an hour on two cores. The first part also has the
 # source checks and `go test ./...`.
 RELEASE_PARTS  := code system delivery
-PART_code      := race compat mutation fuzz-smoke site-check generated-check build module-check
+PART_code      := race compat mutation fuzz-smoke site-check own-client-check build module-check
 PART_system    := e2e-short postgres-18 peers-check webkit-check endure-short patroni chaos-payments chaos-link chaos-short
 PART_delivery  := inputs previous upgrade released package-check example-check guide-check agents-check deploy-check handbook
 RELEASE_CHECKS := $(foreach part,$(RELEASE_PARTS),$(PART_$(part)))
@@ -51,7 +51,7 @@ LONG_RUNS      := soak machine-check bench-cartload bench-fill bench-flood bench
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
 
 help:
-	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
 %/node_modules/.package-lock.json: %/package-lock.json
@@ -294,7 +294,7 @@ example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node
 guide-check: ## run the README and docs/kill-a-node.md; build the shops of docs/first-shop.md, docs/stripe.md and examples/rails, and buy with a test bank and a fake of Stripe (Django, Rails, Stripe's library)
 	@$(RELEASE) ./test/guide
 
-generated-check: test/generated/node_modules/.package-lock.json ## generate a TypeScript client with Hey API and a C# client with NSwag as in docs/own-client.md, and buy with each (npm, .NET)
+own-client-check: test/generated/node_modules/.package-lock.json ## generate a TypeScript client with Hey API and a C# client with NSwag as in docs/own-client.md, and buy with each (npm, .NET)
 	@$(RELEASE) ./test/generated
 
 agents-check: $(foreach dir,test/browser test/browser/agents,$(dir)/node_modules/.package-lock.json) ## shop on three nodes with Shopify's UCP client and the official MCP client (npm, Node.js 22, Chromium, PostgreSQL)

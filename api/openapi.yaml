@@ -2175,7 +2175,7 @@ components:
 
         Omit this header for a visitor who is not logged in. Some generated clients fill it in by themselves:
 
-        - If it repeats the request's API key, the routes under `/v1/me` return 400. On other routes it still limits the
+        - If it contains an API key, the routes under `/v1/me` return 400. On other routes it still limits the
           key's access, and that 400 replaces a 403 or 404.
         - If it is `undefined`, the routes under `/v1/me` return 400.
         - `null` and `None` can be real IDs, so the node accepts them and logs a warning.
@@ -2527,7 +2527,7 @@ components:
         - A body must be uncompressed UTF-8 JSON, without unknown fields, duplicate keys, trailing data, or control
           characters other than line breaks and tabs.
         - A single-valued header must not be repeated.
-        - `Cart-Customer` must not be the request's API key or `undefined`; see the `CartCustomer` security scheme.
+        - `Cart-Customer` must not be an API key or `undefined`; see the `CartCustomer` security scheme.
         - On the list and merge endpoints, a query parameter must not be unknown or repeated.
 
         Malformed HTTP requests are rejected before they reach the API. They get a one-line text response with status

@@ -2741,7 +2741,7 @@ export interface components {
          *     - A body must be uncompressed UTF-8 JSON, without unknown fields, duplicate keys, trailing data, or control
          *       characters other than line breaks and tabs.
          *     - A single-valued header must not be repeated.
-         *     - `Cart-Customer` must not be the request's API key or `undefined`; see the `CartCustomer` security scheme.
+         *     - `Cart-Customer` must not be an API key or `undefined`; see the `CartCustomer` security scheme.
          *     - On the list and merge endpoints, a query parameter must not be unknown or repeated.
          *
          *     Malformed HTTP requests are rejected before they reach the API. They get a one-line text response with status
