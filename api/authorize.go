@@ -21,11 +21,14 @@ var errUnauthorized = &problem{
 	header: invalidTokenChallenge,
 }
 
+// warnEvery limits the warnings about a misconfigured client, which each of its requests would otherwise cause.
+const warnEvery = time.Minute
+
 // authorize returns middleware that rejects a request whose credentials are invalid or insufficient for its route. Invalid
 // credentials are not treated as anonymous, because that would hide a misconfiguration. Access to an individual cart is
 // checked later, by package cart.
 func (s *Server) authorize() MiddlewareFunc {
-	warning := &rate.Sometimes{Interval: time.Minute}
+	warning := &rate.Sometimes{Interval: warnEvery}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			c := callerOf(w)

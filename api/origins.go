@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/go-chi/cors"
 	"golang.org/x/time/rate"
@@ -43,7 +42,7 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 // logRefusedOrigins is middleware that logs the origin of a refused preflight request, at most once a minute. Other requests
 // prove nothing, because pages of the node's own origin also send the header.
 func (s *Server) logRefusedOrigins(next http.Handler) http.Handler {
-	warning := rate.Sometimes{Interval: time.Minute}
+	warning := rate.Sometimes{Interval: warnEvery}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		next.ServeHTTP(w, r)
 		if r.Method != http.MethodOptions {
