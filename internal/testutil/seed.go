@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,22 +22,50 @@ func DefaultSeeds() bool { return os.Getenv(seedVariable) == "" }
 func RandomSeeds() bool { return os.Getenv(seedVariable) == "random" }
 
 // Seed returns the seed of a random test. By default it is fixed, so that an old fault does not fail an unrelated change.
-// SEED=random draws and logs a new one, and SEED=17 replays that one. The result is never 0.
+// SEED=random draws and logs a new one for each test, and SEED=17 replays that one. The result is never 0.
 func Seed(tb testing.TB) uint64 {
 	tb.Helper()
 	if DefaultSeeds() {
 		return defaultSeed
 	}
 	if RandomSeeds() {
-		seed := 1 + rand.Uint64N(1e12)
-		tb.Logf("SEED=%d", seed)
-		return seed
+		return randomSeed(tb)
 	}
 	text := os.Getenv(seedVariable)
 	seed, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || seed == 0 {
 		tb.Fatalf(`SEED is %q, want a positive number or "random"`, text)
 	}
+	return seed
+}
+
+var (
+	drawnMu sync.Mutex
+	drawn   = make(map[string]uint64) // the random seeds of running tests, by name
+)
+
+// randomSeed draws a seed, unless the test or one of its parents has one already: SEED can replay only a single number.
+func randomSeed(tb testing.TB) uint64 {
+	tb.Helper()
+	drawnMu.Lock()
+	defer drawnMu.Unlock()
+
+	name := tb.Name()
+	for owner, seed := range drawn {
+		if strings.HasPrefix(name+"/", owner+"/") {
+			return seed
+		}
+	}
+
+	seed := 1 + rand.Uint64N(1e12)
+	tb.Logf("SEED=%d", seed)
+
+	drawn[name] = seed
+	tb.Cleanup(func() {
+		drawnMu.Lock()
+		defer drawnMu.Unlock()
+		delete(drawn, name)
+	})
 	return seed
 }
 
