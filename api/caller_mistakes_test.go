@@ -21,7 +21,7 @@ func (a response) wantKeyRejected() {
 
 func asOwner(o *Options) { o.Relayed = func(*http.Request) bool { return false } }
 
-// On every route, a mistaken customer is compared with an ordinary one who has no cart.
+// Compares each route's response to a mistaken Cart-Customer header with its response to a valid customer without a cart.
 func TestMistakenCustomerOnEveryRoute(t *testing.T) {
 	m := openFullShop(t)
 	var log strings.Builder
