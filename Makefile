@@ -38,9 +38,10 @@ CHANGE_CHECKS  := race-short e2e-smoke compat inputs previous-short upgrade-late
 
 # The parts of the release tier can run side by side. Keep each under an hour on two cores. The first part also has the
 # source checks and `go test ./...`.
-RELEASE_PARTS  := code system delivery
-PART_code      := race compat mutation fuzz-smoke site-check own-client-check build module-check
-PART_system    := e2e-short postgres-18 peers-check webkit-check endure-short patroni chaos-payments chaos-link chaos-short
+RELEASE_PARTS  := code system faults delivery
+PART_code      := race compat site-check own-client-check build module-check
+PART_system    := e2e-short postgres-18 peers-check webkit-check endure-short
+PART_faults    := patroni chaos-payments chaos-link chaos-short mutation fuzz-smoke
 PART_delivery  := inputs previous upgrade released package-check example-check guide-check agents-check deploy-check handbook
 RELEASE_CHECKS := $(foreach part,$(RELEASE_PARTS),$(PART_$(part)))
 

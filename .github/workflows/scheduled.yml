@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [code, system, delivery] # RELEASE_PARTS in the Makefile
+        part: [code, system, faults, delivery] # RELEASE_PARTS in the Makefile
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
