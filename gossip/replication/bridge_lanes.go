@@ -36,6 +36,8 @@ type lanes struct {
 	queues [laneCount]fifo[queued]
 	states map[[16]byte]int // number of queued entries with state set, per cart
 
+	holdsCheckedAt time.Time // when dropLateHolds last searched laneChanges
+
 	// interleaves is set if the peer accepts parts of smaller items too, and reassembles one item per lane at a time.
 	// With wire version 1, only items larger than maxPiece may be split, and only one at a time across all lanes.
 	interleaves bool
@@ -47,6 +49,7 @@ type queued struct {
 	entry
 	taken int  // bytes already sent as parts
 	state bool // the entry is a state in laneRepair, or a delta queued behind such a state
+	hold  bool // the entry asks the remote region to hold a change that is not durable
 }
 
 // len returns the number of entries in all lanes.
@@ -63,11 +66,11 @@ func (o *outbox) pushEnvelope(x *envelope, e entry) {
 	if !o.lanes.interleaves && len(e.encoded) > maxPiece {
 		in = laneRepair
 	}
-	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners()})
+	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners(), hold: x.asksToHold()})
 	// This delta overtakes a queued state of its cart, and may depend on that state. Queue a second copy behind the
-	// state; otherwise the receiver would never catch up with a busy cart.
+	// state; otherwise the receiver would never catch up with a busy cart. A request to hold a change has the whole cart.
 	overtakesState := in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0
-	if overtakesState && o.hasCapacity(len(e.encoded)) {
+	if overtakesState && !x.asksToHold() && o.hasCapacity(len(e.encoded)) {
 		o.enqueue(laneRepair, queued{entry: e, state: true})
 	}
 }
@@ -160,6 +163,29 @@ func (o *outbox) dropLateResponses(now time.Time) (dropped int) {
 		o.dequeue(laneResponses)
 		dropped++
 	}
+	return dropped
+}
+
+// holdCheckEvery limits how often dropLateHolds searches a backlog, which can be long.
+const holdCheckEvery = time.Second
+
+// dropLateHolds removes the requests to hold a change whose receipts have expired, and returns their number. Each has a whole
+// cart, and its sender repeats it while the change is pending, so they would pile up on a slow link.
+func (o *outbox) dropLateHolds(now time.Time) (dropped int) {
+	l := o.lanes
+	if now.Sub(l.holdsCheckedAt) < holdCheckEvery {
+		return 0
+	}
+	l.holdsCheckedAt = now
+
+	l.queues[laneChanges].keep(func(q *queued) bool {
+		late := q.hold && q.taken == 0 && now.Sub(q.at) >= receiptTimeout
+		if late {
+			o.bytes -= q.size()
+			dropped++
+		}
+		return !late
+	})
 	return dropped
 }
 

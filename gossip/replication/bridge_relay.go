@@ -76,6 +76,9 @@ func (c *Core) offerEnvelopeLocked(via *peer, x *envelope, encoded []byte) {
 	case len(encoded) > MaxPayload:
 		via.counters.Dropped++
 	default:
+		if x.asksToHold() {
+			via.counters.Dropped += uint64(via.out.dropLateHolds(c.o.Now()))
+		}
 		if !c.ensureCapacityLocked(via, len(encoded)) {
 			return
 		}
@@ -340,6 +343,9 @@ func decodeEnvelope(it *item) (envelope, error) {
 // forOwners reports whether the envelope carries a delta or a state. Only these may be addressed to all owners of a
 // cart.
 func (x *envelope) forOwners() bool { return x.item.kind == kindDelta || x.item.kind == kindState }
+
+// asksToHold reports whether the envelope has a change that is not durable, and whose sender waits for a receipt.
+func (x *envelope) asksToHold() bool { return x.item.kind == kindDelta && !x.durable && x.receipt != 0 }
 
 // pullsBase reports whether the envelope requests a cart because the base of a delta is missing. Such a pull has
 // durable unset, which distinguishes it from the pulls of a repair session.

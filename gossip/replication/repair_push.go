@@ -17,6 +17,7 @@ type pushKind uint8
 const (
 	pushUnsaved pushKind = iota
 	pushWhole
+	pushPending // like pushWhole, but never reduced to pushUnsaved, whose acknowledgement is not reported
 )
 
 // queuePushLocked queues a cart's whole state to be sent to p.
@@ -114,7 +115,7 @@ func (c *Core) nextPush(p *peer) (id [16]byte, kind pushKind, some bool) {
 	id = p.pushes.pop()
 	kind = p.inPushes[id]
 	delete(p.inPushes, id)
-	if p.session != nil && p.session.unsaved.has(slots.Of(id)) {
+	if kind == pushWhole && p.session != nil && p.session.unsaved.has(slots.Of(id)) {
 		kind = pushUnsaved
 	}
 	return id, kind, true

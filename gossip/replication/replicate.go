@@ -68,14 +68,44 @@ func (c *Core) Spread(id [16]byte, state []byte, held func(holder uint64)) {
 	encoded := it.encode()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.claimSlotLocked(slots.Of(id))
+	c.eachSubstituteLocked(slots.Of(id), func(p *peer) { c.offerLocked(p, entry{encoded: encoded, held: held}, time.Time{}) })
+}
+
+// eachSubstituteLocked claims a slot, and calls send for each peer that [Core.Spread] chooses for it.
+func (c *Core) eachSubstituteLocked(slot int, send func(*peer)) {
+	c.claimSlotLocked(slot)
 	now := c.o.Now()
 	late := func(s site) uint64 { return flag(s.peer.late(now)) }
-	spares := c.sparesLocked(slots.Of(id))
+	spares := c.sparesLocked(slot)
 	slices.SortStableFunc(spares, func(a, b site) int { return cmp.Compare(late(a), late(b)) })
 	for _, s := range spares[:min(len(spares), c.o.Tolerate)] {
-		c.offerLocked(s.peer, entry{encoded: encoded, held: held}, time.Time{})
+		send(s.peer)
 	}
+}
+
+// Resend queues a whole cart for the linked peers that [Core.Replicate] would choose and, if spread is set, for those that
+// [Core.Spread] would. It always returns true. Nothing reports a failure, so the caller must repeat the call until enough peers
+// hold the cart.
+//
+// Only the id is queued, once for each peer, so repeated calls take no memory. When a peer's link has room, the State method of
+// [Carts] provides the payload and the callback for its acknowledgement.
+func (c *Core) Resend(id [16]byte, spread bool) (queued bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	queue := func(p *peer) {
+		leavesRoomForRepair := p.pushes.len() < maxPushes/2
+		if p.up && leavesRoomForRepair {
+			c.queueLocked(p, id, pushPending)
+		}
+	}
+
+	slot := slots.Of(id)
+	c.keepForOwnersLocked(slot)
+	c.eachHolderLocked(slot, queue)
+	if spread {
+		c.eachSubstituteLocked(slot, queue)
+	}
+	return true
 }
 
 // Mark sends a cart's watermark to the peers to which [Core.Replicate] sends its changes. The watermark goes out with
