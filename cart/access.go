@@ -28,12 +28,13 @@ type Access struct {
 	// AgentKey grants access to the guest cart that a shopping agent has created. The caller must show the agent only its lines.
 	AgentKey *rules.Token
 
-	follows  bool
-	inspects bool // may also access a merged or expired cart
+	follows   bool
+	inspects  bool // may also access a merged or expired cart
+	essential bool // may also write while memory is full; see [resident.Cart.CheckCapacity]
 }
 
 // internalAccess is used for the Service's own reads and writes.
-var internalAccess = Access{Trusted: true, inspects: true}
+var internalAccess = Access{Trusted: true, inspects: true, essential: true}
 
 // grants reports whether the credentials in a are valid for the cart. It also returns the time until which they allow
 // following it, which is zero if there is no limit.

@@ -41,6 +41,7 @@ const (
 	contextWait       = resident.ContextWait
 	refreshAfter      = resident.RefreshAfter
 	creationLag       = resident.CreationLag
+	maxFailedEdits    = resident.MaxFailedEdits
 	maxWriters        = resident.MaxWriters
 	outboundDelay     = resident.OutboundDelay
 	confirmTries      = resident.ConfirmTries

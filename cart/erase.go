@@ -18,6 +18,7 @@ func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) 
 	mayBeUncreated := unknown && q.Access.Customer != ""
 	if errors.Is(err, errCustomerCart) || mayBeUncreated {
 		clearing := *q
+		clearing.Access.essential = true
 		clearing.Steps = []rules.Step{{Command: rules.Reset{}}}
 		result, err := s.Execute(ctx, &clearing)
 		return result.Reached, err

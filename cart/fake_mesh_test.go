@@ -41,6 +41,10 @@ type meshRegion struct {
 
 	alone      bool // no remote region is configured
 	noVerdicts bool // the nodes reply to a fetch as release 0.5.0 does
+
+	tolerate    int   // 0 means 1
+	memory      int64 // the budget of the nodes that start next; 0 means the default
+	localStores bool  // each node has a store of its own, as on SQLite
 }
 
 // meshNode is a process of a mesh.
@@ -112,13 +116,19 @@ func (r *meshRegion) startNode() *meshNode {
 	if r.noVerdicts {
 		carts = struct{ replication.Carts }{n}
 	}
+	log := replication.LogCarts(n)
+	if r.localStores {
+		n.store.db = newRegionDatabase()
+		log = nil
+	}
 	n.core = replication.NewCore(replication.CoreOptions{
-		Self: n.member, Carts: carts, Log: n, Replicas: 3, Tolerate: 1, ExpectsRegions: !r.alone,
+		Self: n.member, Carts: carts, Log: log, Replicas: 3, Tolerate: max(r.tolerate, 1), ExpectsRegions: !r.alone,
 		Now: time.Now, Rand: rand.New(rand.NewPCG(1, n.member.Start)), Logger: slog.New(slog.DiscardHandler),
 		Spawn: n.spawn, Wake: n.signal,
 	})
 	n.Service = New(Options{
-		Store: n.store, Shared: true, Replicator: n.core, Placed: true, Wire: n.core.Wire, DatabaseLag: meshLag, AuditRate: -1,
+		Store: n.store, Shared: !r.localStores, Replicator: n.core, Placed: true, Wire: n.core.Wire, DatabaseLag: meshLag, AuditRate: -1,
+		Tolerate: r.tolerate, Memory: r.memory,
 		CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	})
 	n.core.SetBridges(true, nil)

@@ -127,6 +127,7 @@ func (p Prices) Preview(state *crdt.State, check *rules.PriceCheck) (*crdt.State
 func (p Prices) Reprice(ctx context.Context, id rules.ID, a Access, check *rules.PriceCheck) (_ *crdt.State, lines int, _ error) {
 	s := p.service
 	q := Request{Cart: id, Access: a}
+	q.Access.essential = true // otherwise the cart could be neither quoted nor sold
 	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
 		outcome.Delta = by.Reprice(from, p.catalogs, check)
 		if outcome.Delta != nil {

@@ -16,6 +16,8 @@ type Stats struct {
 	Memory   int64 // their estimated size in bytes
 	Evicted  int64 // carts evicted
 
+	MemoryFull bool // carts that cannot be evicted exceed the budget, so none is loaded or created
+
 	Unsaved         int           // carts with unsaved changes
 	OldestUnsaved   time.Duration // the age of the oldest unsaved change
 	UnderReplicated int           // carts with unsaved changes that too few nodes are known to hold
@@ -68,6 +70,8 @@ func (s *Service) Stats() Stats {
 		Resident: table.Resident,
 		Memory:   table.Memory,
 		Evicted:  table.Evicted,
+
+		MemoryFull: table.MemoryFull,
 
 		Unsaved:         unsaved.Carts,
 		UnderReplicated: table.UnderReplicated,

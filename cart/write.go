@@ -136,6 +136,9 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		if err := cmp.Or(s.env.Clock.CheckWritable(), r.CheckWritable(q.Durability)); err != nil {
 			return err
 		}
+		if err := r.CheckCapacity(q.Access.essential); err != nil {
+			return err
+		}
 
 		// If a shopper has claimed this cart from a shopping agent, the delta must not reach a replica before that claim.
 		// The replica could otherwise show it to a rival claimant.

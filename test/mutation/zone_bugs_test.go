@@ -14,7 +14,7 @@ var zoneBugs = []bug{
 var returningZoneBugs = []bug{
 	{
 		"ignore the predecessors of a write with zones=2", "cart",
-		"r.creditZoneLocked(holder, spanOf(c.delta))", "r.creditZoneLocked(holder, span{end: extentOf(c.state)})",
+		"r.zoneEventsLocked(d, want)", "span{end: extentOf(c.state)}",
 		[]string{"zones"},
 		"",
 	},

@@ -94,6 +94,7 @@
 //   - stranded: a local store gets no change without its base, which a handover would leave behind.
 //   - left-over: a non-owner eventually releases all its data of a cart.
 //   - unreadable: soon after a crash, surviving owners serve the acknowledged writes that they hold.
+//   - pending: in a scripted run, a cart's pending changes stay bounded while writes fail.
 //   - liveness: every request gets a timely response, and every node of a healed region accepts writes.
 //
 // A node whose clock is wrong by more than a minute may reject writes. Two seconds after the clocks are correct, or
@@ -115,6 +116,7 @@
 // database, the loss of a primary whose standby lags, or a failover after the source of a pulled cart was destroyed. New and
 // returning guests and customers then add and log in. Their carts are in no node's memory, and some have been erased.
 // TestZoneReturnsDuringOutage writes with zones=2 before repair has brought the write's predecessors to the other zone.
+// TestOutageFillsMemory keeps writing long after unsaved carts have filled the nodes' budgets.
 //
 // # Customers
 //

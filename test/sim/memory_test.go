@@ -17,6 +17,7 @@ import (
 type memory struct {
 	resident, nonOwned bool
 	latest, durable    *crdt.State // nil while the cart is idle
+	pending            int         // the number of changes between them
 	idle               []byte
 	fragments          []*crdt.Delta
 }
@@ -28,6 +29,7 @@ func (n *node) memory(id rules.ID) (mem memory) {
 		r = r.Elem()
 		mem.resident, mem.nonOwned = true, field(shard, "nonOwned").MapIndex(key).IsValid()
 		mem.latest = (*crdt.State)(field(r, "latest").UnsafePointer())
+		mem.pending = field(r, "pending").Len()
 		mem.durable = (*crdt.State)(field(r, "durable").UnsafePointer())
 	}
 	slot := field(shard, "slots").Index(int(id[1] >> 4))

@@ -71,3 +71,8 @@ func (r replicator) Mark(id [16]byte, mark []byte) {
 		r.Core.Mark(id, mark)
 	}
 }
+
+// Resend is like Cross.
+func (r replicator) Resend(id [16]byte, spread bool) (queued bool) {
+	return r.node.world.silent || r.Core.Resend(id, spread)
+}

@@ -120,11 +120,13 @@ type Change struct {
 	state    *crdt.State   // the state after the change
 	delta    *crdt.Delta   // nil if the change is the cart's whole state
 	events   extent        // the extent of its delta
+	serial   uint64        // identifies a pending change among all of the Table's; a later change has a greater one
+	size     int64         // its share of memory.abandoned
 	inline   [1]*Change    // backing array for Cart.pending, which usually holds only this change
 	author   bool          // this node created it
 	holders  []uint64      // the start ids of the peers that have it
 	safe     bool          // a write quorum or a surviving store has it
-	durable  bool          // it and all earlier changes are safe
+	durable  bool          // it and all earlier changes are safe, or a later change has absorbed it
 	overtook bool          // it is visible although an earlier change is pending
 	verified bool          // this node counted the quorum itself, rather than learning of it from a watermark
 	done     chan struct{} // closed when it is durable, or its request has failed; nil if no request waits for it
@@ -147,8 +149,9 @@ func (r *Cart) pushLocked(c *Change) {
 		if r.pending == nil {
 			r.pending = c.inline[:0]
 		}
+		c.serial = r.table.serials.Add(1)
 		r.pending = append(r.pending, c)
-		r.overtakeLocked()
+		r.tendBlockedLocked()
 	}
 	r.broadcastLocked()
 }
@@ -156,7 +159,7 @@ func (r *Cart) pushLocked(c *Change) {
 // markDurableLocked marks c as durable and publishes its state. All earlier changes must be durable. A partial state,
 // which lacks the cart's first event, is not published.
 func (r *Cart) markDurableLocked(c *Change) {
-	c.durable = true
+	c.retireLocked()
 	state := c.state
 	switch {
 	case state == r.latest:
@@ -196,18 +199,6 @@ func (r *Cart) concealLocked() {
 	r.resendLocked()
 }
 
-// acknowledge records that the peer with the start id holder has c. If that makes c durable, it wakes the request in
-// [Cart.Await].
-func (r *Cart) acknowledge(c *Change, holder uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.addHolderLocked(c, holder)
-	if r.zones != nil {
-		r.creditZoneLocked(holder, spanOf(c.delta))
-	}
-	r.advanceLocked()
-}
-
 // addHolderLocked counts a holder of c, and marks c as safe if that completes a write quorum.
 func (r *Cart) addHolderLocked(c *Change, holder uint64) {
 	if c.safe {
@@ -244,21 +235,31 @@ func (r *Cart) advanceLocked() {
 		n++
 	}
 	if n == 0 {
-		r.overtakeLocked()
+		r.tendBlockedLocked()
 		return
 	}
 
+	clear(r.pending[:n])
 	if n == len(r.pending) {
 		r.pending = nil
 	} else {
 		r.pending = r.pending[n:]
-		r.overtakeLocked()
+		r.tendBlockedLocked()
 	}
 	r.broadcastLocked()
 
 	// With a tolerance above 1, a peer cannot tell from receiving a change that a write quorum has it.
 	if announce && r.table.Peers.Tolerate > 1 {
 		r.table.announceLocked(r)
+	}
+}
+
+// retireLocked ends the escalation of a change that is no longer pending, and stops counting its memory.
+func (c *Change) retireLocked() {
+	c.durable = true
+	if c.size != 0 {
+		c.resident.table.memory.addAbandoned(-c.size)
+		c.size = 0
 	}
 }
 
@@ -269,28 +270,5 @@ func (c *Change) closeLocked() {
 		if c.done != nil {
 			close(c.done)
 		}
-	}
-}
-
-// overtakeLocked publishes safe changes from other nodes that follow an abandoned change and do not depend on it.
-// Otherwise a change whose author died before confirming it could hide them forever.
-func (r *Cart) overtakeLocked() {
-	blocked := len(r.pending) > 0 && r.pending[0].closed
-	if r.durable == nil || !blocked {
-		return
-	}
-	for _, c := range r.pending[1:] {
-		hiddenPeerChange := c.safe && !c.overtook && !c.author && c.delta != nil
-		if !hiddenPeerChange || !canJoin(r.durable, spanOf(c.delta)) {
-			continue
-		}
-		state, err := r.durable.Apply(c.delta)
-		if err != nil {
-			continue // it depends on a pending change
-		}
-		c.overtook = true
-		r.overtaken = true
-		r.publishLocked(state)
-		r.broadcastLocked()
 	}
 }

@@ -249,7 +249,10 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 	r := c.resident
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !c.durable && c.author {
+	if c.durable {
+		return false, false
+	}
+	if c.author {
 		if !r.rejected && r.table.committedRecently(now) {
 			return true, true
 		}
@@ -259,10 +262,8 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 			return true, true
 		}
 	}
-	pending = !c.durable
-	c.closeLocked()
-	r.overtakeLocked()
-	return pending, false
+	c.abandonLocked()
+	return true, false
 }
 
 // resendIfPending reports whether c is still pending. If c is the cart's oldest pending change, it also resends the
@@ -278,10 +279,18 @@ func (c *Change) resendIfPending() bool {
 	if r.pending[0] != c {
 		return true
 	}
-	switch {
-	case t.Peers.QuorumReachable() || !c.author:
-		r.resendLocked()
-	case !t.databaseCommitting():
+
+	// A new write would also try the non-owners and the remote regions. If the cart accepts none, the resend must try them.
+	tryAll := r.failedWritesLocked() >= MaxFailedEdits
+	tryPeers := t.Peers.QuorumReachable() || !c.author
+	if tryPeers {
+		if queued := t.Peers.Resend(r.id, tryAll); !queued {
+			r.resendLocked()
+		}
+	}
+
+	tryRegions := tryAll || !tryPeers
+	if tryRegions && !t.databaseCommitting() {
 		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()
 	}
@@ -292,20 +301,4 @@ func (c *Change) resendIfPending() bool {
 func (r *Cart) resendLocked() {
 	payload, held := r.wholeLocked()
 	r.table.Peers.Replicate(r.id, payload, held)
-}
-
-// wholeLocked returns r.latest as a payload, and a callback that counts a peer as a holder of all changes that are
-// pending now.
-func (r *Cart) wholeLocked() (payload []byte, held func(holder uint64)) {
-	pending := slices.Clone(r.pending)
-	events := span{end: extentOf(r.latest)}
-	return crdt.AppendDelta(nil, &crdt.Delta{State: *r.latest}), func(holder uint64) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		for _, c := range pending {
-			r.addHolderLocked(c, holder)
-		}
-		r.creditZoneLocked(holder, events)
-		r.advanceLocked()
-	}
 }

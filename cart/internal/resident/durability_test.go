@@ -19,16 +19,22 @@ func TestReturningHolderCounts(t *testing.T) {
 		peers := newStubPeers(2)
 		table := start(t, source.Options{Replicator: peers, Tolerate: 2}, Options{})
 		r := table.newCart(rules.NewID(), 5, 0)
+		if err := table.insert(table.shard(r.id), r); err != nil {
+			t.Fatal(err)
+		}
 		c := &Change{state: r.latest}
 		r.pushLocked(c)
-		r.acknowledge(c, 1)
+		_, held := r.wholeLocked()
+		r.Unlock()
+
+		held(1)
 		peers.gone.Store(1)
-		r.acknowledge(c, 2)
+		held(2)
 		if c.safe {
 			t.Error("a dead holder was counted")
 		}
 		peers.gone.Store(0)
-		r.acknowledge(c, 2)
+		held(2)
 		if !c.durable {
 			t.Error("a holder that came back was not counted")
 		}

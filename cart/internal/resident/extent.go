@@ -1,6 +1,8 @@
 package resident
 
 import (
+	"slices"
+
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -55,6 +57,11 @@ type span struct {
 }
 
 func spanOf(d *crdt.Delta) span { return span{d.Base, extentOf(&d.State)} }
+
+// clone returns a copy of s that does not keep its delta in memory. A delta and its vectors can share one allocation.
+func (s span) clone() span {
+	return span{slices.Clone(s.base), extent{slices.Clone(s.end.vv), s.end.erased}}
+}
 
 // emptyDelta returns a delta that has the span s and no content.
 func (s span) emptyDelta() *crdt.Delta {

@@ -138,9 +138,16 @@ func (f *fragments) applyWatermarkLocked(m watermark) {
 		}
 	}
 	if t.Mode.SharesStore() && m.stored.nonEmpty() {
+		now := t.Clock.Elapsed()
 		for i := range f.deltas {
 			g := &f.deltas[i]
-			g.saved = g.saved || m.stored.erased || g.emptyDelta().Within(m.base, m.stored.vv)
+			if g.saved {
+				continue
+			}
+			if m.stored.erased || g.emptyDelta().Within(m.base, m.stored.vv) {
+				g.saved = true
+				t.peerSavedAt.Store(now)
+			}
 		}
 		f.releaseSavedLocked()
 		f.advanceSinceLocked(m)

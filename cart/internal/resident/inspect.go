@@ -28,6 +28,7 @@ type Snapshot struct {
 	Latest, Durable      *crdt.State
 	Clean, Dirty, Behind bool
 	Size                 int64
+	Pending              int
 }
 
 // Cart returns a snapshot of a cart, without waking it.
@@ -47,6 +48,7 @@ func (in Inspector) Cart(id rules.ID) (s Snapshot) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		s.Replica, s.Size = r.replica, r.size
+		s.Pending = len(r.pending)
 		s.Latest, s.Durable = r.latest, r.durable
 		s.Clean, s.Dirty, s.Behind = r.cleanLocked(), r.dirtyLocked(), r.behindLocked()
 	}
@@ -192,10 +194,13 @@ func (in Inspector) CheckSaved(errorf Errorf) {
 
 // CheckMemory checks that the memory accounting matches the resident carts and fragments, and that no load is left over.
 func (in Inspector) CheckMemory(errorf Errorf) {
-	var residents, memory int64
+	var residents, memory, abandoned int64
 	in.eachCart(func(r *Cart) {
 		residents++
 		memory += r.size
+		for _, c := range r.pending {
+			abandoned += c.size
+		}
 		listed := r.phase != evicted && in.t.shard(r.id).awake(r.id) == r
 		if !listed || r.size != r.measureLocked() {
 			errorf("cart %v: listed %v, recorded size %d, measured size %d", r.id, listed, r.size, r.measureLocked())
@@ -227,6 +232,10 @@ func (in Inspector) CheckMemory(errorf Errorf) {
 			errorf("%d loads are left over", len(sh.loads))
 		}
 	})
+	if got := in.t.memory.abandoned.Load(); got != abandoned {
+		errorf("abandoned changes count as %d bytes, want %d", got, abandoned)
+	}
+	memory += abandoned
 	if got := in.t.Stats(); got.Memory != memory || got.Resident != residents {
 		errorf("Stats reports %d carts and %d bytes, want %d and %d", got.Resident, got.Memory, residents, memory)
 	}

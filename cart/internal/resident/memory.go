@@ -16,7 +16,8 @@ import (
 // memory accounts for the carts in memory. Table.trim keeps them within the budget.
 type memory struct {
 	budget    int64        // in bytes
-	used      atomic.Int64 // estimated bytes of resident carts and fragments
+	used      atomic.Int64 // estimated bytes of resident carts, fragments and abandoned changes
+	abandoned atomic.Int64 // the abandoned changes' share of used
 	residents atomic.Int64
 	awake     atomic.Int64 // resident carts that are not idle
 
@@ -274,6 +275,8 @@ const (
 	sizeRegister = 84
 	sizeMember   = 52
 	sizeRecord   = 56
+	sizeChange   = 340 // including its channel and the flusher's entry
+	sizeLineRef  = 12  // what a state needs for a line that it shares with another state
 )
 
 // measureLocked estimates the memory of r in bytes.
@@ -293,6 +296,21 @@ func sizeOfState(s *crdt.State) int64 {
 		size += sizeMember + len(s.Members[i].Value)
 	}
 	return int64(size)
+}
+
+// measure estimates the bytes of memory that c keeps in addition to its cart's latest state.
+func (c *Change) measure() int64 {
+	s := c.state
+	size := int64(sizeChange + sizeState + sizeDot*len(s.VV) + sizeRecord*len(s.Operations) + sizeLineRef*len(s.Lines))
+	if c.delta != nil {
+		size += sizeOfState(&c.delta.State)
+	}
+	return size
+}
+
+func (m *memory) addAbandoned(bytes int64) {
+	m.used.Add(bytes)
+	m.abandoned.Add(bytes)
 }
 
 func sizeOfRegisters(registers crdt.Registers) int {

@@ -54,7 +54,7 @@ func (t *Table) decodePeerDelta(payload []byte) *crdt.Delta {
 	case err != nil:
 		t.Peers.CountMalformed()
 	case !t.Peers.Accepts(d):
-	case !t.trim() && t.memory.used.Load() > t.memory.budget+t.memory.budget/8:
+	case !t.trim() && t.memory.abovePeerLimit():
 		t.Peers.CountOverMemory()
 	default:
 		return d

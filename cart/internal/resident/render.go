@@ -54,7 +54,7 @@ func (r *Cart) renderingOfLocked(state *crdt.State, format ContextFormat) Render
 }
 
 // render returns the rendering of state, and caches it if state is the durable one. Concurrent callers wait for the
-// first instead of rendering it again.
+// first instead of rendering it again. A node that is full during an outage caches nothing, because it could not evict it.
 func (r *Cart) render(state *crdt.State, format ContextFormat, render RenderFunc) Rendering {
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
@@ -67,7 +67,7 @@ func (r *Cart) render(state *crdt.State, format ContextFormat, render RenderFunc
 	rendering = render(r.id, state)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.durable == state && r.phase != evicted {
+	if r.durable == state && r.phase != evicted && !r.table.fullDuringOutage() {
 		r.rendering, r.format = rendering, format
 		r.table.memory.resizeLocked(r)
 	}

@@ -54,10 +54,12 @@ type Table struct {
 	catchUp       catchUpQueries
 	looks         atomic.Int64 // calls of Look that are in progress
 
-	queue      *flush.Queue[*Change]
-	backlog    flush.Ages // the dirty carts, if saves are deferred
-	losses     flush.Losses
-	peerLosses atomic.Uint64 // calls of Lost
+	queue       *flush.Queue[*Change]
+	serials     atomic.Uint64 // the last Change.serial
+	backlog     flush.Ages    // the dirty carts, if saves are deferred
+	losses      flush.Losses
+	peerLosses  atomic.Uint64 // calls of Lost
+	peerSavedAt atomic.Int64  // when a watermark last reported further changes as saved, in elapsed nanoseconds
 
 	unconfirmed unconfirmed // only Tick uses it
 	counters    counters
@@ -138,6 +140,7 @@ type Stats struct {
 	Resident, Memory, Evicted     int64
 	Hedges, AskedAbroad, Repeated int64
 	UnderReplicated, Incomplete   int
+	MemoryFull                    bool
 	FlushPause                    time.Duration
 	Commits                       latency.Latencies
 	Retained                      Retained
@@ -157,6 +160,7 @@ func (t *Table) Stats() Stats {
 	stats := Stats{
 		Resident:    t.memory.residents.Load(),
 		Memory:      t.memory.used.Load(),
+		MemoryFull:  t.exhausted(),
 		Evicted:     t.counters.evictions.Load(),
 		Hedges:      t.counters.hedges.Load(),
 		AskedAbroad: t.counters.remoteHolds.Load(),

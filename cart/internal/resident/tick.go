@@ -31,6 +31,7 @@ func (t *Table) Tick() (now int64) {
 		t.shards[i].age(now)
 	}
 	t.reconfirm()
+	t.expirePeerSave()
 	return now
 }
 

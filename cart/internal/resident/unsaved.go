@@ -181,8 +181,7 @@ func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
 	if r != nil {
 		r.mu.Lock()
 		if r.dirtyLocked() {
-			payload, _ := r.wholeLocked()
-			payloads = append(payloads, payload)
+			payloads = append(payloads, statePayload(r.latest))
 		}
 		r.mu.Unlock()
 	}

@@ -79,12 +79,14 @@ func (r *Cart) applyWatermark(m watermark) {
 	if r.phase == evicted {
 		return
 	}
+	now := r.table.Clock.Elapsed()
 	hasBase := m.stored.erased || r.stored.vv.Descends(m.base)
-	if hasBase && r.table.Mode.SharesStore() {
+	if hasBase && r.table.Mode.SharesStore() && !r.stored.includes(m.stored) {
 		r.stored = r.stored.join(m.stored)
+		r.table.peerSavedAt.Store(now)
 	}
 	r.confirmLocked(m.durable)
-	r.settleLocked(r.table.Clock.Elapsed())
+	r.settleLocked(now)
 }
 
 // Mark handles a peer's watermark for a cart. An empty watermark asks whether the cart was erased, and is answered with

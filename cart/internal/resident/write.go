@@ -153,7 +153,8 @@ func (r *Cart) Append(d *crdt.Delta, base, state *crdt.State, want store.Durabil
 		}
 
 		// Queue the delta under the cart's lock, so that it follows this replica's previous delta, on which it builds.
-		t.Peers.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.acknowledge(c, holder) })
+		held := r.onHeld(c.serial, c.serial, r.zoneEventsLocked(d, want))
+		t.Peers.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), held)
 		r.expectInOtherZoneLocked(d, want)
 	}
 	return c

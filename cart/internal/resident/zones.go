@@ -41,6 +41,15 @@ func (z *zoneCopies) add(events span) {
 	z.expected = z.expected.extend(events)
 }
 
+// zoneEventsLocked returns the events to credit to the zone of a peer that holds the local delta d, or none if r needs no such
+// record.
+func (r *Cart) zoneEventsLocked(d *crdt.Delta, want store.Durability) span {
+	if r.zones == nil && !want.NeedsZones() {
+		return span{}
+	}
+	return spanOf(d)
+}
+
 // expectInOtherZoneLocked records that the local delta d is being sent to the cart's owners, which span the zones.
 func (r *Cart) expectInOtherZoneLocked(d *crdt.Delta, want store.Durability) {
 	if r.zones == nil && !want.NeedsZones() {

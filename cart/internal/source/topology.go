@@ -11,6 +11,9 @@ type Topology interface {
 	ReachesOtherZone() bool
 	// SendToOtherZone sends a whole state to one such peer. It calls held like Replicate.
 	SendToOtherZone(id [16]byte, state []byte, held func(holder uint64))
+	// Resend queues a cart for the peers that Replicate would choose and, if spread is set, for those that Spread would. The
+	// replicator reads the cart's state when a link has room for it. If queued is false, the caller must send the state itself.
+	Resend(id [16]byte, spread bool) (queued bool)
 	// NeedsHandover reports whether this draining node has carts that too few of the remaining peers hold.
 	NeedsHandover() bool
 	// FetchFromHolders is like Fetch, but skips the peers that are known to hold nothing in the cart's slot.
@@ -31,6 +34,7 @@ type noTopology struct{ replicator Replicator }
 func (noTopology) HoldsInOtherZone(uint64) bool                      { return false }
 func (noTopology) ReachesOtherZone() bool                            { return false }
 func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64))    {}
+func (noTopology) Resend([16]byte, bool) bool                        { return false }
 func (noTopology) NeedsHandover() bool                               { return false }
 func (noTopology) AskRegions([16]byte, func(lookup.Result)) int      { return 0 }
 func (noTopology) AskRegionsAhead([16]byte, func(lookup.Result)) int { return 0 }

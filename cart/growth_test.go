@@ -1,0 +1,129 @@
+package cart
+
+import (
+	"runtime"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/testutil"
+)
+
+// These tests measure the heap, so they must not run in parallel with others. A state of one of their carts takes 3 KB or more.
+
+// wantGrowthBelow compares the live heap after one and after three calls of work, which makes the given number of writes.
+func wantGrowthBelow(t *testing.T, bytesPerWrite, writes int, work func()) {
+	t.Helper()
+	heapAfter := func(calls int) int {
+		for range calls {
+			work()
+		}
+		testutil.Sleep(time.Second)
+
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+
+	before := heapAfter(1)
+	growth := (heapAfter(2) - before) / (2 * writes)
+	t.Logf("the heap grows by %d bytes for each write", growth)
+	if growth >= bytesPerWrite {
+		t.Errorf("want less than %d", bytesPerWrite)
+	}
+}
+
+// unlink closes the node's links. It stays a member, like a node whose crash has not been detected yet.
+func (n *meshNode) unlink() {
+	for ends, closeLink := range n.region.mesh.links {
+		if slices.Contains(ends[:], n) {
+			closeLink()
+		}
+	}
+}
+
+// backlog returns the counted bytes of the node's outboxes.
+func (n *meshNode) backlog() (bytes int) {
+	for _, link := range n.core.Status().Links {
+		bytes += link.BacklogBytes
+	}
+	return bytes
+}
+
+func TestDeadPeersBacklogKeepsNoStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newMesh(t).region("eu").startWithBudgets(largeBudget, largeBudget, largeBudget)
+		c := createLong(t, r.first())
+		r.nodes[2].unlink()
+
+		const writes = 300
+		wantGrowthBelow(t, 1000, writes, func() {
+			for range writes {
+				c.do(setN("A", 1))
+			}
+		})
+		if r.nodes[0].backlog() == 0 {
+			t.Error("the dead peer has no backlog")
+		}
+	})
+}
+
+func TestCallbacksKeepNoEvictedCart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers)) // the replicator keeps every callback
+		c := createLong(t, s)
+
+		const writes = 30
+		var callbacks []func(uint64)
+		wantGrowthBelow(t, 2000, writes, func() {
+			for range writes {
+				add := c.begin("", setN("A", 1))
+				_, held, _ := s.State(t.Context(), c.id)
+				callbacks = append(callbacks, held)
+				if a := <-add; a.err != nil {
+					t.Fatal(a.err)
+				}
+				synctest.Wait()
+				makeAllIdle(s)
+			}
+		})
+		runtime.KeepAlive(callbacks)
+	})
+}
+
+// startWithFullPeers returns a region without a database, and a long cart at the only node that has room.
+func startWithFullPeers(t *testing.T) (*meshRegion, *client) {
+	r := newMesh(t).region("eu").startWithBudgets(largeBudget, 1<<10, 1<<10)
+	c := createLong(t, r.first())
+	testutil.Sleep(commitsFail)
+
+	r.db.set(databaseDead)
+	create(t, r.first(), addLines(0, 100)...)
+	return r, c
+}
+
+func TestFullPeersDoNotGrowANodeWithRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := startWithFullPeers(t)
+		const writes = 200
+		wantGrowthBelow(t, 1000, writes, func() { c.failWrites(writes) })
+	})
+}
+
+func TestCopiesOfABlockedCartDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, c := startWithFullPeers(t)
+		r.nodes[2].unlink()
+		c.failWrites(1)
+
+		testutil.Sleep(5 * resendAfter)
+		copySize := len(whole(inspect(c.s, c.id).Latest))
+		if backlog := r.nodes[0].backlog(); backlog > 2*copySize {
+			t.Errorf("the backlog has %d bytes, and a copy of the cart %d", backlog, copySize)
+		}
+	})
+}
