@@ -206,6 +206,16 @@ groups:
           description: "The oldest unsaved write is {{ $value | humanizeDuration }} old. Writes are normally saved within 5 s."
           runbook_url: docs/operations.md#the-database-is-slow
 
+      - alert: CartdMemoryFull
+        expr: cartd_carts_memory_full == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is full"
+          description: "Carts that cannot be saved have filled --memory, so writes get 503. Keep the nodes running, and bring the database back."
+          runbook_url: docs/operations.md#memory-is-full
+
       - alert: CartdUnderReplicated
         expr: cartd_carts_under_replicated > 0
         for: 1m

@@ -191,6 +191,21 @@ tests:
               description: "This has lasted 5 minutes, so only the senders hold these changes. Either this node has reached --memory or a clock is wrong."
               runbook_url: docs/operations.md#a-peer-lags
 
+  - name: memory that stays full fires, but a burst does not
+    interval: 15s
+    input_series:
+      - {series: 'cartd_carts_memory_full{instance="a"}', values: '0x4 1x20'}
+      - {series: 'cartd_carts_memory_full{instance="b"}', values: '0x10 1x2 0x10'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: CartdMemoryFull
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "The memory of a is full"
+              description: "Carts that cannot be saved have filled --memory, so writes get 503. Keep the nodes running, and bring the database back."
+              runbook_url: docs/operations.md#memory-is-full
+
   - name: a filling disk and a growing store fire, but a large stable store does not
     interval: 1m
     input_series:

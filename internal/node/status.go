@@ -143,6 +143,7 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 	doc.Carts = &status.Carts{
 		Resident:        s.Resident,
 		MemoryBytes:     s.Memory,
+		MemoryFull:      s.MemoryFull,
 		Evicted:         s.Evicted,
 		Unsaved:         s.Unsaved,
 		OldestUnsaved:   s.OldestUnsaved.Seconds(),

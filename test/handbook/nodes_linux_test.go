@@ -134,6 +134,16 @@ func peerIsOutOfMemory(in *incident) {
 	small.Restart()
 }
 
+func memoryIsFull(in *incident) {
+	s := in.startRegion("--memory", "1MiB")
+	s.Server.Stop(in.t)
+	stop := in.repeatPost(s.Machines[0].Process, "/v1/carts", bulkyCart())
+	in.awaitStatus("memory is full, so writes get 503")
+	in.awaitFiring("CartdMemoryFull")
+	stop()
+	s.Server.Restart(in.t)
+}
+
 func peerPortsRejectConnections(in *incident) {
 	s := in.startRegion()
 	a, wrong := s.Machines[0], s.Machines[2]

@@ -26,6 +26,7 @@ var drills = []drill{
 	{"name-twice", regionNameIsDuplicated, []string{"Two regions have one name"}, []string{"CartdRegionDivided"}},
 	{"crossings-dropped", remoteChangesAreDropped, []string{"A region lags"}, []string{"CartdCrossingsDropped"}},
 	{"memory", peerIsOutOfMemory, []string{"A peer lags"}, []string{"CartdNeedsSync", "CartdChangesRefused"}},
+	{"memory-full", memoryIsFull, []string{"Memory is full"}, []string{"CartdMemoryFull"}},
 	{
 		"clock", clockIsOff,
 		[]string{"A clock is off", "A node does not become ready"},

@@ -25,6 +25,7 @@ var (
 
 	mResident        = describe("carts_resident", "Carts in memory.")
 	mCartsMemory     = describe("carts_memory_bytes", "Estimated memory used by carts.")
+	mMemoryFull      = describe("carts_memory_full", "1 while carts that cannot be evicted exceed --memory.")
 	mEvicted         = describe("carts_evicted_total", "Carts evicted from memory to stay within --memory.")
 	mUnsaved         = describe("carts_unsaved", "Carts with changes that are not yet saved in the store.")
 	mOldestUnsaved   = describe("oldest_unsaved_seconds", "Age of the oldest unsaved write.")

@@ -50,6 +50,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	if c := doc.Carts; c != nil {
 		e.gauge(mResident, float64(c.Resident))
 		e.gauge(mCartsMemory, float64(c.MemoryBytes))
+		e.gauge(mMemoryFull, boolValue(c.MemoryFull))
 		e.counter(mEvicted, float64(c.Evicted))
 		e.gauge(mUnsaved, float64(c.Unsaved))
 		e.gauge(mOldestUnsaved, c.OldestUnsaved)

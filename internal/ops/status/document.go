@@ -211,6 +211,7 @@ type Refused struct {
 type Carts struct {
 	Resident        int64   `json:"resident"`
 	MemoryBytes     int64   `json:"memory_bytes"`
+	MemoryFull      bool    `json:"memory_full"` // carts that cannot be evicted exceed --memory
 	Evicted         int64   `json:"evicted"`
 	Unsaved         int     `json:"unsaved"` // carts with unsaved changes
 	OldestUnsaved   float64 `json:"oldest_unsaved_seconds"`

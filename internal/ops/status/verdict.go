@@ -69,6 +69,7 @@ func Judge(doc *Document) []Finding {
 		all.holders(doc)
 		all.store(doc)
 		all.standby(doc)
+		all.memory(doc)
 		all.backlog(doc)
 	}
 	all.links(doc)
@@ -250,6 +251,19 @@ func (all *findings) backlog(doc *Document) {
 	}
 	if oldest := seconds(c.OldestUnsaved); c.Unsaved > 0 && oldest > slowBacklog {
 		all.add(AtRisk, "backlog", "carts with unsaved writes: %d, the oldest for %s", c.Unsaved, InWords(oldest))
+	}
+}
+
+// memory reports a full node. While the store keeps up, a burst of writes fills a small budget only for a moment.
+func (all *findings) memory(doc *Document) {
+	c := doc.Carts
+	switch {
+	case !c.MemoryFull:
+	case !doc.storeWritable():
+		all.add(Failing, "memory", "memory is full, so writes get 503; keep the nodes running, and bring the %s back", doc.storeName())
+	case c.UnderReplicated > 0 || seconds(c.OldestUnsaved) > slowBacklog:
+		all.add(AtRisk, "memory", "memory is full, so no cart is loaded or created; keep the nodes running, and check the %s and the peers",
+			doc.storeName())
 	}
 }
 
