@@ -34,8 +34,10 @@ var (
 	Sixth = Release{Version: "0.6.0", Commit: "59b1bdc", MaxWire: 7}
 	// Seventh adds direct debits, the list of tasks, the products fallback, and the choice among PostgreSQL servers.
 	Seventh = Release{Version: "0.7.0", Commit: "9fa65f6", MaxWire: 7}
+	// Eighth adds the origins of native apps, a fixed limit on quotes, and the report of a copied ledger.
+	Eighth = Release{Version: "0.8.0", Commit: "86191f6", MaxWire: 7}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth}
 )
 
 // Latest returns the newest release, which is the one before this build.
