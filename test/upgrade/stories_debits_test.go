@@ -14,7 +14,7 @@ import (
 func (b *bank) debitSucceeds(s *shop) func() {
 	p := b.submitDebit(s)
 	finish := sync.OnceFunc(func() {
-		s.wantProcessing(p)
+		s.wantProcessing(p, s.BackEnd)
 		harness.Expect(s.t, http.StatusConflict, s.node(), "POST", p.path()+"/cancel", "", p.cart.As...)
 		b.charge(p, 1)
 		s.settle(p)
@@ -29,7 +29,7 @@ func (b *bank) debitSucceeds(s *shop) func() {
 func (b *bank) debitIsDeclined(s *shop) func() {
 	p := b.submitDebit(s)
 	finish := sync.OnceFunc(func() {
-		s.wantProcessing(p)
+		s.wantProcessing(p, s.BackEnd)
 		b.setState(p, 1, "failed")
 		s.settle(p)
 
@@ -57,6 +57,37 @@ func (b *bank) refundStaysATask(s *shop) func() {
 	}
 }
 
+// guestSeesTheDebit checks that the next release shows the guest, and not only the back end, that a payment is with the bank.
+func (b *bank) guestSeesTheDebit(s *shop) func() {
+	p := b.submitDebit(s)
+	return func() { s.wantProcessing(p, p.cart.As) }
+}
+
+// replacedDebitBuysTheOrder has a debit keep running after the guest has replaced it with a card, which is declined. The next
+// release must report the debit, so that the guest does not pay again, and then complete its order.
+func (b *bank) replacedDebitBuysTheOrder(s *shop) func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.pay(p, "debit", 1)
+	s.pay(p, "card", 2)
+	b.setState(p, 1, "processing")
+	b.setState(p, 2, "failed")
+	s.settle(p)
+
+	finish := sync.OnceFunc(func() {
+		settled := s.succeed("POST", p.path()+"/settle", "", p.cart.As...)
+		if got := harness.Decode[struct{ Status string }](s.t, settled); got.Status != "processing" {
+			s.t.Errorf("settle returned %s, want the status processing", settled.Body)
+		}
+
+		b.charge(p, 1)
+		s.settle(p)
+	})
+	return func() {
+		finish()
+		b.wantSold(s, p, 1)
+	}
+}
+
 // submitDebit returns a purchase whose first payment waits for the bank's decision.
 func (b *bank) submitDebit(s *shop) purchase {
 	s.t.Helper()
@@ -64,13 +95,15 @@ func (b *bank) submitDebit(s *shop) purchase {
 	s.pay(p, "debit", 1)
 	b.setState(p, 1, "processing")
 	s.settle(p)
-	s.wantProcessing(p)
+	s.wantProcessing(p, s.BackEnd)
 	return p
 }
 
-func (s *shop) wantProcessing(p purchase) {
+// wantProcessing checks that a caller with the given credentials sees the payment as processing.
+func (s *shop) wantProcessing(p purchase, credentials []string) {
 	s.t.Helper()
-	payment := s.checkout(p).Payment
+	a := s.node().Insist("GET", p.path(), "", credentials...)
+	payment := harness.Decode[api.Checkout](s.t, a).Payment
 	if payment == nil || payment.Processing == nil || !*payment.Processing {
 		s.t.Errorf("checkout %s has the payment %+v, want it processing", p.id, payment)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
 	"testing"
 
@@ -18,10 +19,16 @@ import (
 // storiesOf returns a release's stories that need b as the nodes' --payment-url. The last one waits for a scheduled check.
 func (b *bank) storiesOf(release released.Release) []story {
 	sinceSixth := []story{b.guestReturnsFromTheBank, b.paymentIsReplaced, b.refundStaysOwed, b.guestNeverReturns}
-	if release == released.Sixth {
+	sinceSeventh := []story{b.debitSucceeds, b.debitIsDeclined, b.refundStaysATask}
+	sinceEighth := []story{b.guestSeesTheDebit, b.replacedDebitBuysTheOrder}
+
+	switch release {
+	case released.Sixth:
 		return sinceSixth
+	case released.Seventh:
+		return slices.Concat(sinceSeventh, sinceSixth)
 	}
-	return append([]story{b.debitSucceeds, b.debitIsDeclined, b.refundStaysATask}, sinceSixth...)
+	return slices.Concat(sinceEighth, sinceSeventh, sinceSixth)
 }
 
 // guestReturnsFromTheBank checks that the next release continues an open payment instead of creating another.

@@ -28,8 +28,14 @@ func storiesOf(release released.Release) []story {
 		return stories
 	case released.Fifth:
 		return slices.Concat(storiesSinceFifth, stories)
+	case released.Sixth, released.Seventh:
+		return slices.Concat(storiesSinceSixth, storiesSinceFifth, stories)
 	}
-	return slices.Concat(storiesSinceSixth, storiesSinceFifth, stories)
+	return slices.Concat(storiesSinceEighth, storiesSinceSixth, storiesSinceFifth, stories)
+}
+
+var storiesSinceEighth = []story{
+	(*shop).staleDecrementCountsOnce,
 }
 
 var storiesSinceSixth = []story{
