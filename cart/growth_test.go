@@ -95,6 +95,22 @@ func TestCallbacksKeepNoEvictedCart(t *testing.T) {
 	})
 }
 
+// A cart keeps the one new line of each whole state, which must not keep the others.
+func TestJoinedStatesAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := createLong(t, start(t, sharedOptions(newFakeStore(), newFakeReplicator())))
+		state := c.read()
+
+		const writes = 30
+		wantGrowthBelow(t, 3000, writes, func() {
+			for range writes {
+				state = author{t, 78, time.Now()}.apply(state, addLines(len(state.Lines), 1)...)
+				deliver(t, c.s, c.id, whole(state))
+			}
+		})
+	})
+}
+
 // startWithFullPeers returns a region without a database, and a long cart at the only node that has room.
 func startWithFullPeers(t *testing.T) (*meshRegion, *client) {
 	r := newMesh(t).region("eu").startWithBudgets(largeBudget, 1<<10, 1<<10)

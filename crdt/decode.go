@@ -271,10 +271,10 @@ func (r *decoder) lines(d *Delta, floors bool) {
 	if n == 0 {
 		return
 	}
-	lines := make([]Line, n)
 	d.Lines = make([]*Line, n)
-	for i := range lines {
-		l := &lines[i]
+	for i := range d.Lines {
+		// A join may keep a single line. If the lines shared an array, that line would keep all the others in memory.
+		l := new(Line)
 		d.Lines[i] = l
 		if floors {
 			l.Floor = r.time(d.Horizon)
@@ -283,7 +283,7 @@ func (r *decoder) lines(d *Delta, floors bool) {
 		if l.impliedBy(d.Horizon) {
 			r.Failf("a line that the horizon implies")
 		}
-		if i > 0 && lines[i-1].Key >= l.Key {
+		if i > 0 && d.Lines[i-1].Key >= l.Key {
 			r.Failf("lines out of order")
 		}
 		if r.Err() != nil {
