@@ -54,13 +54,52 @@ func TestFailedWritesAreBounded(t *testing.T) {
 // Failed writes stop their author's edits, but are no reason to reject a peer's change.
 func TestFailedWritesCountAgainstTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := startBlocked(t, Options{Memory: 4 << 10})
-		c.failWrites(maxFailedEdits / 2)
+		c, _ := startBlocked(t, Options{Memory: 2 << 10})
 		c.wantRejectedAtOnce(t, "memory budget")
 
 		d, _ := author{t, 78, time.Now()}.step(c.read(), addN("B", 1))
 		deliver(t, c.s, c.id, payload(d))
 		c.want("A=1 B=1")
+	})
+}
+
+func TestFailedWritesLeaveRoomForSavedCarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := New(Options{Store: db, Shared: true, Replicator: newFakeReplicator(), Memory: smallBudget})
+		defer closeWithoutWaiting(t, s)
+		var carts []*client
+		for range 10 {
+			carts = append(carts, create(t, s, addN("A", 1)))
+		}
+
+		db.failCommits(store.ErrUnavailable)
+		for range maxFailedEdits {
+			for _, c := range carts[:5] {
+				c.failWrites(1)
+			}
+		}
+		if stats := s.Stats(); stats.Evicted > 0 || stats.MemoryFull {
+			t.Errorf("failed writes evicted %d carts; memory is full: %v", stats.Evicted, stats.MemoryFull)
+		}
+	})
+}
+
+// The node is full only because of a failed write, so it accepts edits again once another region holds that.
+func TestReturningRegionUnblocksAFullNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, peers := startBlocked(t, Options{Memory: 2 << 10})
+		c.wantRejectedAtOnce(t, "memory budget")
+
+		peers.setRemoteNodes(1)
+		testutil.Sleep(resendAfter + time.Second)
+		for _, asked := range peers.takeRemoteSends() {
+			asked.held(77)
+		}
+
+		add := c.begin("", addN("A", 1))
+		peers.acknowledge(len(peers.sent) - 1)
+		wantResponse(t, add, "A=3")
 	})
 }
 

@@ -204,6 +204,20 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		wantAccepted(t, c)
 	})
 
+	inBubble(t, "a peer saved before its commit timed out", func(t *testing.T) {
+		db := newRegionDatabase()
+		db.set(databaseHung)
+		s := New(Options{Store: &regionStore{db: db}, Shared: true, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}, Memory: smallBudget})
+		defer closeWithoutWaiting(t, s)
+		c := createLong(t, s)
+		c.do(addLines(400, 100)...)
+		testutil.Sleep(time.Second)
+
+		s.Mark(1, c.id, watermark{stored: extentOf(c.read())}.encode())
+		testutil.Sleep(commitsFail)
+		wantAccepted(t, c)
+	})
+
 	inBubble(t, "its peers reach the database", func(t *testing.T) {
 		r := startRegion(t)
 		r.nodes[0].store.cutOff.Store(true)

@@ -129,3 +129,24 @@ func TestZonesWithoutAnotherZone(t *testing.T) {
 		})
 	}
 }
+
+// A cart can be durable and saved locally while its request still waits for another zone.
+func TestCartStaysUntilAnotherZoneHoldsTheWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers := zonedPeers{fakeReplicator: newFakeReplicator()}
+		s := start(t, Options{Store: newFakeStore(), Replicator: peers})
+		synctest.Wait() // for the first scan of the store
+		c := createUnsaved(t, s, peers.fakeReplicator)
+
+		add := c.beginInTwoZones("")
+		peers.acknowledgeLast(sameZone)
+		if evictOne(s, c.id) {
+			t.Error("the cart was evicted")
+		}
+
+		for _, whole := range peers.spreads() {
+			whole.held(otherZone)
+		}
+		wantResponse(t, add, "A=3")
+	})
+}

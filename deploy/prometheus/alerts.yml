@@ -213,7 +213,7 @@ groups:
           severity: critical
         annotations:
           summary: "The memory of {{ $labels.instance }} is full"
-          description: "Carts that cannot be saved have filled --memory, so writes get 503. Keep the nodes running, and bring the database back."
+          description: "Carts that cannot be evicted have filled --memory, so shoppers get 503. Keep the nodes running, and bring the database back."
           runbook_url: docs/operations.md#memory-is-full
 
       - alert: CartdUnderReplicated

@@ -203,7 +203,7 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "The memory of a is full"
-              description: "Carts that cannot be saved have filled --memory, so writes get 503. Keep the nodes running, and bring the database back."
+              description: "Carts that cannot be evicted have filled --memory, so shoppers get 503. Keep the nodes running, and bring the database back."
               runbook_url: docs/operations.md#memory-is-full
 
   - name: a filling disk and a growing store fire, but a large stable store does not

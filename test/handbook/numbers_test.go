@@ -79,6 +79,7 @@ func figures(t *testing.T) []figure {
 		{"and look again {every second}", "cart/internal/commit", "MaxRetryDelay"},
 		{"for `--database-lag` (default {1 minute}", here, fmt.Sprint(int64(defaults.DatabaseLag))},
 		{"`--memory` (at least {32 MiB}", "cart/internal/resident", "minRetained"},
+		{"offers them to other nodes every {5 s}", "cart/internal/flush", "ResendAfter"},
 		{"A cart has {16} failed writes", "cart/internal/resident", "MaxFailedEdits"},
 		{"node waits another {10 s}", "cart/internal/failover", "LongStandbyWait"},
 		{"of up to {24 KiB}", "cart/rules", "maxContext"},

@@ -45,6 +45,13 @@ func (a *Ages) Move(from, to int64) {
 	a.Add(to)
 }
 
+// Empty reports whether no cart is counted. Unlike All, it takes constant time.
+func (a *Ages) Empty() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.carts) == 0
+}
+
 // All summarizes all counted carts.
 func (a *Ages) All() commit.Backlog { return a.UpTo(math.MaxInt64) }
 

@@ -81,7 +81,8 @@ func (r *Cart) foldLocked() {
 	r.pending = kept
 }
 
-// absorbLocked makes c stand for the change before it too. Only overtakeLocked still needs their deltas.
+// absorbLocked makes c stand for the change before it too. Only overtakeLocked still needs their deltas. Folded
+// changes that depend on pending ones overtake together, once all their bases are visible.
 func (c *Change) absorbLocked(previous *Change) {
 	if !previous.overtook {
 		// Deltas with a gap cannot be merged. If the later one is still hidden, it then stays so until it is durable.

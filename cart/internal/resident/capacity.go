@@ -25,6 +25,19 @@ const (
 	maxFailedEssential = 256
 )
 
+// maxFailedWrites returns the applicable limit. It is lower once abandoned changes take a sixteenth of the budget, because they
+// displace saved carts, which cannot be loaded again during an outage.
+func (m *memory) maxFailedWrites(essential bool) int {
+	limit := MaxFailedEdits
+	if essential {
+		limit = maxFailedEssential
+	}
+	if m.abandoned.Load() > m.budget/16 {
+		return limit / 8
+	}
+	return limit
+}
+
 var (
 	errMemoryFull = &rules.Error{
 		Reason: rules.NotDurable,
@@ -44,11 +57,9 @@ func (r *Cart) CheckCapacity(essential bool) error {
 	t := r.table
 	failed := r.failedWritesLocked()
 	switch {
-	case essential && failed < maxFailedEssential:
-		return nil
-	case failed >= MaxFailedEdits:
+	case failed >= t.memory.maxFailedWrites(essential):
 		return errBlocked
-	case !t.memory.aboveEditLimit():
+	case essential || !t.memory.aboveEditLimit():
 		return nil
 	case failed == 0 && !t.savesStalled():
 		return nil // the next commits will make room
@@ -69,7 +80,11 @@ func (t *Table) fullDuringOutage() bool { return t.memory.aboveEditLimit() && t.
 // has lost its connection to the database.
 func (t *Table) savesStalled() bool {
 	since, cause := t.committer.StalledSince()
-	return cause != nil && t.peerSavedAt.Load() <= since
+	if cause == nil {
+		return false
+	}
+	allSaved := t.Mode.DefersSaves() && t.backlog.Empty()
+	return !allSaved && t.peerSavedAt.Load() <= since
 }
 
 // expirePeerSave forgets the peers' last save if they have stopped saving. Its age alone does not show that, because there may

@@ -267,7 +267,8 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 }
 
 // resendIfPending reports whether c is still pending. If c is the cart's oldest pending change, it also resends the
-// whole cart: to the peers, or to remote regions if this region cannot hold it.
+// whole cart to its owners. For failed local writes it tries the non-owners and remote regions too, because the cart may accept
+// no new write that would.
 func (c *Change) resendIfPending() bool {
 	r := c.resident
 	t := r.table
@@ -280,17 +281,13 @@ func (c *Change) resendIfPending() bool {
 		return true
 	}
 
-	// A new write would also try the non-owners and the remote regions. If the cart accepts none, the resend must try them.
-	tryAll := r.failedWritesLocked() >= MaxFailedEdits
-	tryPeers := t.Peers.QuorumReachable() || !c.author
-	if tryPeers {
+	tryAll := r.failedWritesLocked() > 0 && !t.databaseCommitting()
+	if t.Peers.QuorumReachable() || !c.author {
 		if queued := t.Peers.Resend(r.id, tryAll); !queued {
 			r.resendLocked()
 		}
 	}
-
-	tryRegions := tryAll || !tryPeers
-	if tryRegions && !t.databaseCommitting() {
+	if tryAll {
 		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()
 	}

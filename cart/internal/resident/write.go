@@ -180,6 +180,10 @@ func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (sto
 	t := r.table
 	defer r.endWaitSpanLocked(r.startWaitSpanLocked(ctx), c)
 
+	// Acknowledgements reach only an awake cart, and another zone's may arrive after c is durable and saved.
+	r.waiting++
+	defer func() { r.waiting-- }()
+
 	var stalled <-chan struct{} // with peers, the flusher gives up instead
 	if !t.Mode.Clustered() || want.NeedsDatabase() {
 		stalled = t.committer.Stalled()

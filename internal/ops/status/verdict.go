@@ -257,11 +257,12 @@ func (all *findings) backlog(doc *Document) {
 // memory reports a full node. While the store keeps up, a burst of writes fills a small budget only for a moment.
 func (all *findings) memory(doc *Document) {
 	c := doc.Carts
+	overdue := c.UnderReplicated > 0 || seconds(c.OldestUnsaved) > slowBacklog
 	switch {
 	case !c.MemoryFull:
-	case !doc.storeWritable():
+	case overdue && !doc.storeWritable():
 		all.add(Failing, "memory", "memory is full, so writes get 503; keep the nodes running, and bring the %s back", doc.storeName())
-	case c.UnderReplicated > 0 || seconds(c.OldestUnsaved) > slowBacklog:
+	case overdue || !doc.storeWritable():
 		all.add(AtRisk, "memory", "memory is full, so no cart is loaded or created; keep the nodes running, and check the %s and the peers",
 			doc.storeName())
 	}

@@ -87,12 +87,16 @@ func TestJudge(t *testing.T) {
 		{"joining", func(doc *Document) { doc.Checks["joining"] = "finding out" }, AtRisk, "joining: the node is not ready: finding out"},
 		{"behind", func(doc *Document) { doc.Carts.OldestUnsaved = 12 }, AtRisk, "backlog: carts with unsaved writes: 12, the oldest for 12s"},
 		{
-			"memory is full in an outage", func(doc *Document) { databaseDown(doc); doc.Carts.MemoryFull = true }, Failing,
+			"memory is full in an outage", func(doc *Document) { databaseDown(doc); doc.Carts.MemoryFull, doc.Carts.OldestUnsaved = true, 120 }, Failing,
 			"memory: memory is full, so writes get 503; keep the nodes running, and bring the database back",
 		},
 		{
 			"memory is full behind a slow database", func(doc *Document) { doc.Carts.MemoryFull, doc.Carts.OldestUnsaved = true, 12 }, AtRisk,
 			"memory: memory is full, so no cart is loaded or created; keep the nodes running, and check the database and the peers",
+		},
+		{
+			"memory is full, but the peers save", func(doc *Document) { databaseDown(doc); doc.Carts.MemoryFull = true }, AtRisk,
+			"database: unreachable for 2m0s: connection refused",
 		},
 		{"memory is full for a moment", func(doc *Document) { doc.Carts.MemoryFull = true }, OK, ""},
 		{"normal flush delay", func(doc *Document) { doc.Carts.OldestUnsaved = 6 }, OK, ""},
