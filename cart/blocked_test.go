@@ -85,6 +85,18 @@ func TestFailedWritesLeaveRoomForSavedCarts(t *testing.T) {
 	})
 }
 
+// Whole carts could fill a slow link, and the cart's next write asks the other regions anyway.
+func TestOneFailedWriteIsNotResentToRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, peers := startBlocked(t, Options{})
+		peers.setRemoteNodes(1)
+		testutil.Sleep(2 * resendAfter)
+		if asked := peers.takeRemoteSends(); len(asked) > 0 {
+			t.Errorf("the remote region got %d requests to hold the cart", len(asked))
+		}
+	})
+}
+
 // The node is full only because of a failed write, so it accepts edits again once another region holds that.
 func TestReturningRegionUnblocksAFullNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

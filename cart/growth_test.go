@@ -1,12 +1,14 @@
 package cart
 
 import (
+	"context"
 	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/store"
 	"cartd/internal/testutil"
 )
 
@@ -108,6 +110,35 @@ func TestJoinedStatesAreReleased(t *testing.T) {
 				deliver(t, c.s, c.id, whole(state))
 			}
 		})
+	})
+}
+
+func TestUnsavedRemovalsDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, Options{Store: db, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
+		c := create(t, s, addN("A", 1), addN("B", 1))
+		synctest.Wait()
+
+		const writes = 3000
+		db.failCommits(store.ErrUnavailable)
+		c.do(addN("A", 1))
+		synctest.Wait()
+		c.do(remove("B"))
+		for range writes {
+			c.do(setN("A", 5))
+		}
+
+		db.hookCommit(func(_ context.Context, changes []store.Change) error {
+			if removals := len(changes[0].Delta.Cancelled); removals > writes/2 {
+				t.Errorf("the unsaved delta lists %d removals", removals)
+			}
+			return nil
+		})
+		testutil.Sleep(commitsFail)
+		if got := linesOf(db.state(c.id)); got != "A=5" {
+			t.Errorf("the store has %s, want A=5", got)
+		}
 	})
 }
 

@@ -138,7 +138,7 @@ func memoryIsFull(in *incident) {
 	s := in.startRegion("--memory", "1MiB")
 	s.Server.Stop(in.t)
 	stop := in.repeatPost(s.Machines[0].Process, "/v1/carts", bulkyCart())
-	in.awaitStatus("memory is full, so writes get 503")
+	in.awaitStatus("memory is full")
 	in.awaitFiring("CartdMemoryFull")
 	stop()
 	s.Server.Restart(in.t)

@@ -85,9 +85,9 @@ func (r *Cart) foldLocked() {
 // changes that depend on pending ones overtake together, once all their bases are visible.
 func (c *Change) absorbLocked(previous *Change) {
 	if !previous.overtook {
-		// Deltas with a gap cannot be merged. If the later one is still hidden, it then stays so until it is durable.
+		// If the later delta is hidden and cannot be merged, it stays hidden until it is durable.
 		hidden := previous.delta
-		if hidden.Adjoins(c.delta) {
+		if canMerge(hidden, c.delta) {
 			hidden = crdt.Merge(hidden, c.delta)
 		}
 		c.delta = hidden

@@ -267,8 +267,7 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 }
 
 // resendIfPending reports whether c is still pending. If c is the cart's oldest pending change, it also resends the
-// whole cart to its owners. For failed local writes it tries the non-owners and remote regions too, because the cart may accept
-// no new write that would.
+// whole cart to its owners. For failed local writes it tries the non-owners too and, if necessary, the remote regions.
 func (c *Change) resendIfPending() bool {
 	r := c.resident
 	t := r.table
@@ -281,13 +280,19 @@ func (c *Change) resendIfPending() bool {
 		return true
 	}
 
-	tryAll := r.failedWritesLocked() > 0 && !t.databaseCommitting()
+	failed := r.failedWritesLocked()
+	needsHolder := failed > 0 && !t.databaseCommitting()
 	if t.Peers.QuorumReachable() || !c.author {
-		if queued := t.Peers.Resend(r.id, tryAll); !queued {
+		if queued := t.Peers.Resend(r.id, needsHolder); !queued {
 			r.resendLocked()
 		}
 	}
-	if tryAll {
+
+	// On a slow link, these copies delay the writes to other carts. If possible, leave it to the cart's next write to ask.
+	const essential = false
+	rejectsWrites := failed >= t.memory.maxFailedWrites(essential) || t.memory.used.Load() > t.memory.budget
+	urgent := rejectsWrites || !t.Peers.QuorumReachable()
+	if needsHolder && urgent {
 		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()
 	}

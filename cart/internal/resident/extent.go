@@ -87,5 +87,15 @@ func canJoin(state *crdt.State, d span) bool {
 	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }
 
+// maxMergedRemovals limits the removals that a merged delta lists. Unlike a state, it grows with each removal.
+const maxMergedRemovals = 1024
+
+// canMerge reports whether next may be merged into an accumulated delta. A delta implies removals by the range that it covers, so
+// deltas with a gap cannot be merged.
+func canMerge(accumulated, next *crdt.Delta) bool {
+	removals := len(accumulated.Cancelled) + len(accumulated.Forgotten)
+	return removals < maxMergedRemovals && accumulated.Adjoins(next)
+}
+
 // isPartial reports whether a state lacks its cart's first event.
 func isPartial(s *crdt.State) bool { return !s.Erased && s.Lifetime.Created == 0 }

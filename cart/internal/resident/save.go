@@ -59,9 +59,9 @@ func (t *Table) recordChangeLocked(r *Cart, from *crdt.State, d *crdt.Delta) {
 	if !t.Mode.SharesStore() {
 		switch {
 		case r.unsaved == nil:
-		case r.unsaved.Adjoins(d):
+		case canMerge(r.unsaved, d):
 			d = crdt.Merge(r.unsaved, d)
-		default: // a delta implies removals by the range that it covers, so deltas with a gap cannot be merged
+		default:
 			d = &crdt.Delta{State: *r.latest}
 		}
 		r.unsaved = d
