@@ -234,10 +234,10 @@ sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints 
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-chaos-short: ## run every chaos fault for 4 s, destroy one region, and run each database outage for 8 s
+chaos-short: ## run every chaos fault for 4 s, destroy one region, run each database outage for 8 s, and three long ones for 14,000 refused writes
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
-	@$(MAKE) --no-print-directory chaos-outage DURATION=8s
+	@$(MAKE) --no-print-directory chaos-outage DURATION=8s REFUSALS=14000 LIGHT=1
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook $(if $(ONLY),-run '^TestHandbook$(ONLY)') -v -parallel 6
@@ -255,7 +255,7 @@ released-latest: ## like released, for only the latest release
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released latest
 
 # These tests mostly wait for their nodes, so more of them run at once than there are cores.
-upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling or OldCart
+upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling, OldCart or FullMemory
 	@$(RELEASE) ./internal/testutil/released -run '^TestReleasesBuild$$'
 	@$(RELEASE) ./test/upgrade $(if $(ONLY),-run '$(ONLY)') -v -parallel 4
 
@@ -334,9 +334,10 @@ chaos-region: ## destroy a region while shoppers write with regions=2, ROUNDS (2
 	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS)
 
 chaos-outage: DURATION ?= 3m
-chaos-outage: ## add and log in while a database is killed or hangs for DURATION (3m); ONLY=regions,standby-hung selects scenarios; CARTD= tests another binary (Linux, root)
-	@$(RELEASE) ./test/chaos -run '^TestOutage$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 2h -chaos.outage $(DURATION) \
-		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+chaos-outage: REFUSALS ?= 30000
+chaos-outage: ## add and log in while a database is killed or hangs for DURATION (3m), and write until full nodes have refused REFUSALS (30000) writes; ONLY=full,standby-hung selects scenarios; CARTD= tests another binary (Linux, root)
+	@$(RELEASE) ./test/chaos -run '^Test(Long)?Outage$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 2h -chaos.outage $(DURATION) \
+		-chaos.refusals $(REFUSALS) $(if $(LIGHT),-chaos.light) $(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 logins: ROUNDS = 10
 logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)

@@ -43,6 +43,10 @@ type cluster struct {
 	random   *rand.Rand    // chooses victims
 	duration time.Duration // how long the fault lasts
 
+	// withinMemory is like ctx, but outOfMemory also cancels it when a node is killed for exceeding its memory limit.
+	withinMemory context.Context
+	outOfMemory  context.CancelFunc
+
 	regions []*region
 	nodes   []*node // the nodes of all regions
 
@@ -61,6 +65,8 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 		t: t, ctx: p.ctx, dir: filepath.Join(p.dir, n.name), cartd: p.cartd, key: filepath.Join(p.dir, n.name, "key"),
 		nemesis: n, size: cmp.Or(n.nodes, regionSize), seed: seed, random: rand.New(rand.NewPCG(seed, 0)), duration: duration,
 	}
+	c.withinMemory, c.outOfMemory = context.WithCancel(c.ctx)
+	t.Cleanup(c.outOfMemory)
 	if n.clocks {
 		c.useClocks(p)
 	}
@@ -193,8 +199,8 @@ func (c *cluster) isExpectedFailure(a checker.Attempt) bool {
 	return c.killedRegion != nil && a.Region == c.killedRegion.name && a.Problem == "context-unavailable"
 }
 
-// saveDiagnostics copies each node's /debug/cluster, the logs and the shoppers' history to a new temporary directory,
-// and logs its path.
+// saveDiagnostics copies each node's /debug/cluster, the logs, any heap profiles and the shoppers' history to a new
+// temporary directory, and logs its path.
 func (c *cluster) saveDiagnostics(name string) {
 	dir, err := os.MkdirTemp("", namespacePrefix+"failed-"+name+"-")
 	if err != nil {
@@ -209,7 +215,8 @@ func (c *cluster) saveDiagnostics(name string) {
 		c.writeFile(filepath.Join(dir, n.name+".debug.json"), body)
 	}
 	logs, _ := filepath.Glob(filepath.Join(c.dir, "*.log")) // the pattern is well-formed
-	for _, path := range logs {
+	profiles, _ := filepath.Glob(filepath.Join(c.dir, "*.pprof"))
+	for _, path := range slices.Concat(logs, profiles) {
 		content, err := os.ReadFile(path)
 		if err != nil {
 			c.t.Error(err)

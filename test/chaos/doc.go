@@ -59,6 +59,19 @@
 // a node. The responses and the carts are checked as above. No order can be placed again, the old primary gains no row, and
 // every node reports it.
 //
+// # Long outages
+//
+// TestLongOutage runs nodes that size themselves for containers of 256 MiB, and kills any whose anonymous memory exceeds
+// that. After the database has failed, a [cartd/test/internal/harness.Filler] fills their memory in bulk. Then 600 clients
+// create carts and add to short and long ones, until a given number of writes were refused. Some scenarios restart full
+// nodes halfway. The clients keep writing while the database returns.
+//
+//   - Carts fill every affected node's budget, and both creations and edits are refused for that reason.
+//   - No node is killed, and every client is served again without an operator's help.
+//   - A region with a healthy database acknowledges every write within three attempts. Its clients use the same carts.
+//   - Every region has each acknowledged line exactly once, and no line that was refused for lack of memory. That is
+//     checked after the outage, and again after all nodes were killed and restarted.
+//
 // # Running the tests
 //
 //	make chaos                                      all nemeses, for 15 s each
@@ -66,9 +79,10 @@
 //	make chaos NEMESIS=kill SEED=17                 the same victim and shoppers as an earlier run
 //	make chaos NEMESIS=clock-back CARTD=../old      a build of another source directory
 //	make chaos-outage ONLY=standby DURATION=8s      the database outages whose names contain "standby"
+//	make chaos-outage ONLY=full REFUSALS=14000      the long outages, with fewer writes
 //
 // The tests need Linux, root, iproute2, iptables and the PostgreSQL binaries. Some nemeses also need strace. Everything
 // that a run creates has the process id in its name and is removed at the end. If a run is killed, the next run cleans
 // up after it. A failed test prints the path of a directory with the logs, the shoppers' history and each node's
-// status.
+// status. It also has a heap profile of a node that exceeded its memory limit.
 package chaos

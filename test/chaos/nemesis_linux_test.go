@@ -35,6 +35,8 @@ type nemesis struct {
 	// time before the fault may be lost, unless a survivor has them.
 	lossWindow time.Duration
 	diskSize   int64 // bytes available to the database; 0 means no limit
+	// memoryLimit is the size of each node's container, in bytes; 0 means no container.
+	memoryLimit int64
 	// pooled puts a connection pooler between the nodes and their database.
 	pooled bool
 	// standby gives the database a standby, and the cluster more carts than fit in the nodes' memory.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -24,6 +25,8 @@ type node struct {
 
 	cmd  *exec.Cmd     // the current or most recent process
 	done chan struct{} // closed when that process exits
+
+	peakMemory atomic.Int64 // in bytes, across restarts; measured only under a memory limit
 
 	mu      sync.Mutex
 	excused []period // periods in which the node did not have to respond
@@ -95,7 +98,12 @@ func (n *node) start() {
 	if len(remote) > 0 {
 		args = append(args, "--region", n.region.name, "--wan-listen", on(wanPort), "--join-wan", strings.Join(remote, ","))
 	}
-	n.cmd = n.namespace.Command(c.cartd, append(args, c.nemesis.flags...)...)
+	args = append(args, c.nemesis.flags...)
+	if c.nemesis.memoryLimit > 0 {
+		n.cmd = n.containerCommand(args)
+	} else {
+		n.cmd = n.namespace.Command(c.cartd, args...)
+	}
 	n.cmd.Env = append(environment(), "TMPDIR="+c.dir)
 	if c.nemesis.clocks {
 		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())
@@ -108,6 +116,9 @@ func (n *node) start() {
 	n.done = make(chan struct{})
 	go func(cmd *exec.Cmd, done chan<- struct{}) {
 		defer close(done)
+		if c.nemesis.memoryLimit > 0 {
+			n.enforceLimit(cmd.Process)
+		}
 		_ = cmd.Wait() // the exit code is read from ProcessState
 	}(n.cmd, n.done)
 }
@@ -163,6 +174,12 @@ func (n *node) hasExited() bool {
 	}
 }
 
+// isListening reports whether the node's API responds, even if the node is not ready.
+func (n *node) isListening() bool {
+	_, _, err := get(n.url(apiPort, "/readyz"))
+	return err == nil
+}
+
 // awaitReady waits until /readyz returns 200.
 func (n *node) awaitReady() {
 	n.t.Helper()
@@ -202,10 +219,11 @@ type status struct {
 		Pull      *struct{ Current bool } // nil unless the node coordinates
 	}
 	Carts struct {
-		Indexed  bool
-		Resident int
-		Unsaved  int
-		Retained struct{ Carts int }
+		Indexed     bool
+		Resident    int
+		Unsaved     int
+		MemoryBytes int64 `json:"memory_bytes"`
+		Retained    struct{ Carts int }
 	}
 	Store           struct{ Reachable, Recovering bool }
 	SecondPrimaries []struct{ Server string } `json:"second_primaries"`

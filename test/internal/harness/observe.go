@@ -83,17 +83,21 @@ func AwaitPlaced(t *testing.T, members ...*Member) {
 // Memory returns a field of /proc/PID/status in bytes: VmRSS for the current resident size, or VmHWM for its peak.
 func (p *Process) Memory(field string) int64 {
 	p.T.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
+	size, err := ProcessMemory(p.Cmd.Process.Pid, field)
+	NoError(p.T, err)
+	return size
+}
+
+// ProcessMemory is like [Process.Memory] for any process. It returns an error if the process has exited.
+func ProcessMemory(pid int, field string) (int64, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
-		p.T.Fatal(err)
+		return 0, err
 	}
 	_, value, _ := strings.Cut(string(status), field+":")
 	value, _, _ = strings.Cut(strings.TrimSpace(value), " kB")
 	kib, err := strconv.ParseInt(value, 10, 64)
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	return kib << 10
+	return kib << 10, err
 }
 
 // AwaitCheck waits until the node is ready and the named check in /readyz contains text.
