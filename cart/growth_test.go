@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/store"
+	"cartd/crdt"
 	"cartd/internal/testutil"
 )
 
@@ -21,7 +22,7 @@ func wantGrowthBelow(t *testing.T, bytesPerWrite, writes int, work func()) {
 		for range calls {
 			work()
 		}
-		testutil.Sleep(time.Second)
+		testutil.Sleep(500 * time.Millisecond)
 
 		var stats runtime.MemStats
 		runtime.GC()
@@ -110,6 +111,37 @@ func TestJoinedStatesAreReleased(t *testing.T) {
 				deliver(t, c.s, c.id, whole(state))
 			}
 		})
+	})
+}
+
+func TestChangesBehindASlowWriteKeepNoStates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(sharedOptions(db, peers))
+		defer closeWithoutWaiting(t, s)
+		c := createLong(t, s)
+		state := c.read()
+		db.hangCommits()
+		slow := c.begin("", addN("A", 1))
+
+		const writes = 100
+		quantity := int64(0)
+		wantGrowthBelow(t, 2000, writes, func() {
+			for range writes {
+				var d *crdt.Delta
+				quantity++
+				d, state = author{t, 78, time.Now()}.step(state, setN("B", quantity))
+				deliver(t, s, c.id, payload(d))
+			}
+		})
+
+		peers.acknowledge(len(peers.sent) - 1)
+		if a := <-slow; a.err != nil {
+			t.Fatal(a.err)
+		}
+		if got := quantityOf(c.read(), "B"); got != quantity {
+			t.Errorf("the cart shows %d units of B, want %d", got, quantity)
+		}
 	})
 }
 

@@ -43,6 +43,12 @@ func (r *Cart) tendBlockedLocked() {
 
 func (c *Change) safeFromPeerLocked() bool { return c.safe && !c.author && c.delta != nil }
 
+// supersedesLocked reports whether the state of the change before c is no longer needed. Two safe changes from other nodes become
+// durable together. But publishLocked needs the guest carts in the state before a tombstone.
+func (c *Change) supersedesLocked(previous *Change) bool {
+	return previous.safeFromPeerLocked() && c.safeFromPeerLocked() && !c.delta.Erased
+}
+
 // overtakeLocked publishes safe changes from other nodes that follow an abandoned change and do not depend on it.
 // Otherwise a change whose author died before confirming it could hide them forever.
 func (r *Cart) overtakeLocked() {
@@ -71,7 +77,7 @@ func (r *Cart) foldLocked() {
 	kept := r.pending[:1]
 	for _, c := range r.pending[1:] {
 		last := len(kept) - 1
-		if kept[last].safeFromPeerLocked() && c.safeFromPeerLocked() {
+		if c.supersedesLocked(kept[last]) {
 			c.absorbLocked(kept[last])
 			kept = kept[:last]
 		}

@@ -117,7 +117,7 @@ type sequence struct {
 // Change is one step in a cart's sequence, with its progress toward durability. The cart's lock guards it.
 type Change struct {
 	resident *Cart
-	state    *crdt.State   // the state after the change
+	state    *crdt.State   // the state after the change; nil if the next change supersedes it
 	delta    *crdt.Delta   // nil if the change is the cart's whole state
 	events   extent        // the extent of its delta
 	serial   uint64        // identifies a pending change among all of the Table's; a later change has a greater one
@@ -150,6 +150,9 @@ func (r *Cart) pushLocked(c *Change) {
 			r.pending = c.inline[:0]
 		}
 		c.serial = r.table.serials.Add(1)
+		if last := len(r.pending) - 1; last >= 0 && c.supersedesLocked(r.pending[last]) {
+			r.pending[last].state = nil // many such changes can follow one slow write
+		}
 		r.pending = append(r.pending, c)
 		r.tendBlockedLocked()
 	}
@@ -162,6 +165,8 @@ func (r *Cart) markDurableLocked(c *Change) {
 	c.retireLocked()
 	state := c.state
 	switch {
+	case state == nil:
+		return
 	case state == r.latest:
 		r.overtaken = false
 	case r.overtaken:

@@ -300,8 +300,10 @@ func sizeOfState(s *crdt.State) int64 {
 
 // measure estimates the bytes of memory that c keeps in addition to its cart's latest state.
 func (c *Change) measure() int64 {
-	s := c.state
-	size := int64(sizeChange + sizeState + sizeDot*len(s.VV) + sizeRecord*len(s.Operations) + sizeLineRef*len(s.Lines))
+	size := int64(sizeChange)
+	if s := c.state; s != nil {
+		size += int64(sizeState + sizeDot*len(s.VV) + sizeRecord*len(s.Operations) + sizeLineRef*len(s.Lines))
+	}
 	if c.delta != nil {
 		size += sizeOfState(&c.delta.State)
 	}
