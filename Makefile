@@ -234,10 +234,10 @@ sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints 
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-chaos-short: ## run every chaos fault for 4 s, destroy one region, run each database outage for 8 s, and three long ones for 14,000 refused writes
+chaos-short: ## run every chaos fault for 4 s, destroy one region, run each database outage for 8 s, and each long one for 14,000 refused writes
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
-	@$(MAKE) --no-print-directory chaos-outage DURATION=8s REFUSALS=14000 LIGHT=1
+	@$(MAKE) --no-print-directory chaos-outage DURATION=8s REFUSALS=14000
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook $(if $(ONLY),-run '^TestHandbook$(ONLY)') -v -parallel 6
@@ -337,7 +337,7 @@ chaos-outage: DURATION ?= 3m
 chaos-outage: REFUSALS ?= 30000
 chaos-outage: ## add and log in while a database is killed or hangs for DURATION (3m), and write until full nodes have refused REFUSALS (30000) writes; ONLY=full,standby-hung selects scenarios; CARTD= tests another binary (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^Test(Long)?Outage$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 2h -chaos.outage $(DURATION) \
-		-chaos.refusals $(REFUSALS) $(if $(LIGHT),-chaos.light) $(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+		-chaos.refusals $(REFUSALS) $(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 logins: ROUNDS = 10
 logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)

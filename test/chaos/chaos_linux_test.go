@@ -24,7 +24,7 @@ var (
 	chaosNemesis  = flag.String("chaos.nemesis", "", "comma-separated nemeses for TestChaos to run, or all; the test is skipped if empty")
 	chaosDuration = flag.Duration("chaos.duration", 15*time.Second, "duration of each fault")
 	chaosCartd    = flag.String("chaos.cartd", "", "cartd binary or source directory to test, for comparison (default: build this checkout)")
-	chaosLight    = flag.Bool("chaos.light", false, "halve the request rate, except for the nemeses that need all of it, and skip some long outages")
+	chaosLight    = flag.Bool("chaos.light", false, "halve the request rate, except for the nemeses that need all of it")
 )
 
 const (

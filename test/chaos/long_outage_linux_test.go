@@ -37,14 +37,13 @@ type longOutage struct {
 	regions  int
 	hangs    bool // the database is suspended instead of killed
 	restarts int  // how many full nodes are restarted together
-	light    bool // the scenario also runs with -chaos.light
 }
 
 var longOutages = []longOutage{
 	{name: "full-killed", regions: 1},
-	{name: "full-hung", regions: 1, hangs: true, light: true},
-	{name: "full-regions", regions: 2, light: true},
-	{name: "full-restart", regions: 1, restarts: 1, light: true},
+	{name: "full-hung", regions: 1, hangs: true},
+	{name: "full-regions", regions: 2},
+	{name: "full-restart", regions: 1, restarts: 1},
 	// A single node can leave its writes to its peers. If all stop, only their spill files have the writes.
 	{name: "full-spill", regions: 1, restarts: regionSize},
 }
@@ -63,10 +62,6 @@ func TestLongOutage(t *testing.T) {
 			t.Fatal("interrupted")
 		}
 		t.Run(o.name, func(t *testing.T) {
-			if *chaosLight && !o.light {
-				t.Skip("-chaos.light is set")
-			}
-
 			flags := []string{
 				"--log-requests", "none",
 				"--flush-time", "3s", // nodes that stop together wait this long for the database
