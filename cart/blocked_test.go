@@ -97,6 +97,25 @@ func TestOneFailedWriteIsNotResentToRegions(t *testing.T) {
 	})
 }
 
+func TestRetryAsksAReturningRegion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, peers := startBlocked(t, Options{})
+		wantReason(t, (<-c.begin("key", addN("A", 1))).err, rules.NotDurable)
+
+		peers.setRemoteNodes(1)
+		wantReason(t, (<-c.begin("key", addN("A", 1))).err, rules.NotDurable)
+		testutil.Sleep(2 * resendAfter)
+		asked := peers.takeRemoteSends()
+		if len(asked) != 1 {
+			t.Fatalf("the remote region got %d requests to hold the cart, want 1", len(asked))
+		}
+
+		asked[0].held(77)
+		wantReplayed(t, c.keyed("key", addN("A", 1)), true)
+		c.want("A=3")
+	})
+}
+
 // The node is full only because of a failed write, so it accepts edits again once another region holds that.
 func TestReturningRegionUnblocksAFullNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -132,6 +132,7 @@ type Change struct {
 	done     chan struct{} // closed when it is durable, or its request has failed; nil if no request waits for it
 	closed   bool          // closeLocked has been called
 	asked    bool          // remote regions were asked to hold it
+	retried  bool          // a later request has waited for it since its last resend
 	spread   bool          // non-owners were asked to hold it
 	regions  uint8         // how many regions hold it, if its author waited for them
 }

@@ -291,7 +291,8 @@ func (c *Change) resendIfPending() bool {
 	// On a slow link, these copies delay the writes to other carts. If possible, leave it to the cart's next write to ask.
 	const essential = false
 	rejectsWrites := failed >= t.memory.maxFailedWrites(essential) || t.memory.used.Load() > t.memory.budget
-	urgent := rejectsWrites || !t.Peers.QuorumReachable()
+	urgent := rejectsWrites || c.retried || !t.Peers.QuorumReachable()
+	c.retried = false
 	if needsHolder && urgent {
 		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()

@@ -130,6 +130,10 @@ func (t *Table) isLeftOver(c *rules.Context, state *crdt.State) bool {
 // reached, and whether that happened in time.
 func (r *Cart) AwaitDurable(ctx context.Context, want store.Durability) (store.Reached, bool) {
 	t := r.table
+	if r.blockedLocked() {
+		r.pending[0].retried = true // a replay appends no change that would look for a holder
+	}
+
 	target := r.latest
 	needsStore := want.NeedsDatabase() || !t.Mode.Clustered()
 	stall := t.committer.Stalled()
