@@ -269,13 +269,14 @@ chaos-payments: ## pay for 500 checkouts through the payment endpoint in two reg
 	@$(RELEASE) ./test/patroni -run '^TestPaymentsSurviveFaults$$' -v
 
 chaos-link: ## add and buy in two regions across a link with loss, forgotten connections and a blackout, COUNT times; CARTD= tests another binary (TUN device)
+	@[ "$$(id -u)" = 0 ] && [ -c /dev/net/tun ] && (: <>/dev/net/tun) 2>/dev/null || echo 'skipped: the link needs root and /dev/net/tun'
 	@$(RELEASE) ./test/internal/wan
 	@$(RELEASE) ./test/distant -v -count $(COUNT) -timeout $$(($(COUNT) * 20))m $(if $(CARTD),-distant.cartd $(abspath $(CARTD)))
 
 # The flags are those of the end-to-end tier, so nothing is compiled again. pgtest prefers the server on the PATH.
 postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
 	@"$$TOOLS/bin/initdb" --version | grep -F ') 18.' || { echo 'PostgreSQL 18 is not installed; make test-deps installs it' >&2; exit 1; }
-	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) -short ./cart/postgres ./cart/checkout/postgres
+	@PATH="$$TOOLS/bin:$$PATH" TEST_DATABASE_URL= TEST_SIZE=small $(E2E) -short ./cart/postgres ./cart/checkout/postgres
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
 	@$(RELEASE) ./internal/testutil/released -run '^TestCompat$$' -v

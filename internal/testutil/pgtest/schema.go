@@ -20,6 +20,9 @@ import (
 	"cartd/internal/testutil"
 )
 
+// urlVariable names a server for the tests. DATABASE_URL would often name another project's database.
+const urlVariable = "TEST_DATABASE_URL"
+
 // shared is the server that all tests of this binary share.
 var shared struct {
 	mu     sync.Mutex
@@ -50,7 +53,7 @@ func New(tb TB) string {
 	}
 	u, err := url.Parse(server)
 	if err != nil {
-		tb.Fatal("DATABASE_URL is not a valid URL") // err would reveal the password
+		tb.Fatal(urlVariable + " is not a valid URL") // err would reveal the password
 	}
 	schema := "test_" + strings.ToLower(rand.Text())
 	if err := Exec(server, "CREATE SCHEMA "+schema); err != nil {
@@ -68,7 +71,7 @@ func New(tb TB) string {
 }
 
 func serverURL() (string, error) {
-	if u := os.Getenv("DATABASE_URL"); u != "" {
+	if u := os.Getenv(urlVariable); u != "" {
 		return u, nil
 	}
 	shared.mu.Lock()
@@ -126,7 +129,7 @@ func Exec(url, statement string, args ...any) error {
 // AnnounceSkip prints a notice on the terminal if a suite will be skipped because there is no PostgreSQL. The go command hides
 // the output of a passing package without -v, so the skip would otherwise go unnoticed.
 func AnnounceSkip(suite string) {
-	if _, err := binaries(); !errors.Is(err, ErrNoBinaries) || os.Getenv("DATABASE_URL") != "" || testutil.Long() {
+	if _, err := binaries(); !errors.Is(err, ErrNoBinaries) || os.Getenv(urlVariable) != "" || testutil.Long() {
 		return
 	}
 	notice := fmt.Sprintf("skipping the PostgreSQL tests of %s: %v\n", suite, ErrNoBinaries)

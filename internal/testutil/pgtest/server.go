@@ -23,7 +23,7 @@ import (
 )
 
 // ErrNoBinaries means that the PostgreSQL server binaries were not found.
-var ErrNoBinaries = errors.New("PostgreSQL is not installed, and DATABASE_URL is not set")
+var ErrNoBinaries = errors.New("PostgreSQL is not installed, and TEST_DATABASE_URL is not set")
 
 // waitTimeout limits every wait for a server.
 const waitTimeout = 60 * time.Second
