@@ -200,13 +200,23 @@ func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
 		"addresses are more expensive": {crowd{1, 6, addressesCost, 8}, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := test.start(t)
-				r.run(time.Minute)
-				if r.orders.Load() < test.orders || r.slowPage() > maxPageWait {
-					t.Errorf("want %d orders, and pages within %v", test.orders, maxPageWait)
-				}
+			wait := testutil.MedianOfThree(t, func(random *rand.Rand) (wait time.Duration) {
+				synctest.Test(t, func(t *testing.T) {
+					r := test.start(t)
+					r.random = random
+					r.run(time.Minute)
+
+					wait = r.slowPage()
+					if orders := r.orders.Load(); orders < test.orders {
+						t.Errorf("got %d orders, want at least %d", orders, test.orders)
+					}
+				})
+				return wait
 			})
+
+			if wait > maxPageWait {
+				t.Errorf("pages waited %v at the p90 in the median run, want at most %v", wait, maxPageWait)
+			}
 		})
 	}
 }

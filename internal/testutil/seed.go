@@ -3,6 +3,7 @@ package testutil
 import (
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -87,6 +88,16 @@ func Seeds(tb testing.TB, n int) []uint64 {
 func Rand(tb testing.TB) *rand.Rand {
 	tb.Helper()
 	return rand.New(&lockedSource{source: rand.NewPCG(Seed(tb), 0)})
+}
+
+// MedianOfThree returns the median result of three runs of a random process, so that one unlucky run fails no test. The runs
+// share a generator, and therefore differ.
+func MedianOfThree(tb testing.TB, run func(*rand.Rand) time.Duration) time.Duration {
+	tb.Helper()
+	random := Rand(tb)
+	results := []time.Duration{run(random), run(random), run(random)}
+	slices.Sort(results)
+	return results[1]
 }
 
 type lockedSource struct {

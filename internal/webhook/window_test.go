@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"math"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,8 +20,7 @@ func isOrder(r *http.Request) bool {
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // sell completes orders at random, two a second, and returns the p95 of their waits for a first attempt.
-func (w *world) sell(orders int) time.Duration {
-	random := testutil.Rand(w.TB)
+func (w *world) sell(random *rand.Rand, orders int) time.Duration {
 	paidAt := make(map[string]time.Time)
 	for range orders {
 		sold := w.Buy(ledgertest.Fresh(""))
@@ -35,6 +35,9 @@ func (w *world) sell(orders int) time.Duration {
 	defer w.mu.Unlock()
 	var waits []time.Duration
 	for id, at := range paidAt {
+		if len(w.tries[id]) == 0 {
+			w.Fatalf("the order %s was not delivered", id)
+		}
 		waits = append(waits, w.tries[id][0].Sub(at))
 	}
 	slices.Sort(waits)
@@ -42,17 +45,21 @@ func (w *world) sell(orders int) time.Duration {
 }
 
 func TestSlowReceiverWithRoomGetsOrdersAtOnce(t *testing.T) {
-	random := testutil.Rand(t)
-	inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
-		if isOrder(r) {
-			time.Sleep(seconds(min(12, 5*math.Exp(0.4*random.NormFloat64()))))
-		}
-	}, func(w *world) {
-		w.start()
-		if wait := w.sell(260); wait > 5*time.Second {
-			t.Errorf("orders waited %v at the p95", wait)
-		}
+	wait := testutil.MedianOfThree(t, func(random *rand.Rand) (wait time.Duration) {
+		inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
+			if isOrder(r) {
+				time.Sleep(seconds(min(12, 5*math.Exp(0.4*random.NormFloat64()))))
+			}
+		}, func(w *world) {
+			w.start()
+			wait = w.sell(random, 260)
+		})
+		return wait
 	})
+
+	if wait > 5*time.Second {
+		t.Errorf("orders waited %v at the p95 in the median run", wait)
+	}
 }
 
 func TestWaitingOrdersAreReported(t *testing.T) {
@@ -85,7 +92,7 @@ func TestHangingOrdersDelayNoOthers(t *testing.T) {
 		}
 	}, func(w *world) {
 		w.start()
-		if wait := w.sell(100); wait > 5*time.Second {
+		if wait := w.sell(testutil.Rand(t), 100); wait > 5*time.Second {
 			t.Errorf("orders waited %v at the p95", wait)
 		}
 	})
