@@ -1,8 +1,6 @@
 package pgtest
 
 import (
-	"encoding/binary"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -23,12 +21,6 @@ type Freezer struct {
 	thawed  chan struct{} // nil unless the proxy is frozen
 	conns   []net.Conn
 	closed  bool
-}
-
-// Message is a message from a client, such as a Query ('Q'), Parse ('P'), Bind ('B'), Execute ('E') or Sync ('S').
-type Message struct {
-	Type byte
-	Body []byte
 }
 
 // NewFreezer starts a proxy in front of the server or pooler at a URL.
@@ -99,23 +91,14 @@ func (f *Freezer) serve(client, server net.Conn) {
 }
 
 func (f *Freezer) forwardMessages(server io.Writer, client io.Reader) error {
-	const lengthSize, maxLength = 4, 1 << 30
-	// The startup message has no type.
-	for typeSize := 0; ; typeSize = 1 {
-		header := make([]byte, typeSize+lengthSize)
-		if _, err := io.ReadFull(client, header); err != nil {
+	for read := readStartup; ; read = readMessage {
+		m, err := read(client)
+		if err != nil {
 			return err
 		}
-		length := binary.BigEndian.Uint32(header[typeSize:])
-		if length < lengthSize || length > maxLength {
-			return fmt.Errorf("invalid message length %d", length)
-		}
-		body := make([]byte, length-lengthSize)
-		if _, err := io.ReadFull(client, body); err != nil {
-			return err
-		}
-		f.inspect(Message{header[0], body})
-		if _, err := (thawedWriter{f, server}).Write(append(header, body...)); err != nil {
+
+		f.inspect(m)
+		if _, err := (thawedWriter{f, server}).Write(m.appendTo(nil)); err != nil {
 			return err
 		}
 	}
