@@ -200,7 +200,7 @@ func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
 		"addresses are more expensive": {crowd{1, 6, addressesCost, 8}, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wait := testutil.MedianOfThree(t, func(random *rand.Rand) (wait time.Duration) {
+			testutil.WantMedianWithin(t, maxPageWait, "p90 of the pages' waits", func(random *rand.Rand) (wait time.Duration) {
 				synctest.Test(t, func(t *testing.T) {
 					r := test.start(t)
 					r.random = random
@@ -213,10 +213,6 @@ func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
 				})
 				return wait
 			})
-
-			if wait > maxPageWait {
-				t.Errorf("pages waited %v at the p90 in the median run, want at most %v", wait, maxPageWait)
-			}
 		})
 	}
 }

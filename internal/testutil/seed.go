@@ -90,14 +90,22 @@ func Rand(tb testing.TB) *rand.Rand {
 	return rand.New(&lockedSource{source: rand.NewPCG(Seed(tb), 0)})
 }
 
-// MedianOfThree returns the median result of three runs of a random process, so that one unlucky run fails no test. The runs
-// share a generator, and therefore differ.
-func MedianOfThree(tb testing.TB, run func(*rand.Rand) time.Duration) time.Duration {
+// WantMedianWithin fails the test if the median of three runs of a random process exceeds limit, so that one unlucky run
+// fails no test. The runs share a generator, and therefore differ.
+func WantMedianWithin(tb testing.TB, limit time.Duration, name string, run func(*rand.Rand) time.Duration) {
 	tb.Helper()
 	random := Rand(tb)
-	results := []time.Duration{run(random), run(random), run(random)}
+
+	results := []time.Duration{run(random), run(random)}
+	if slices.Max(results) <= limit {
+		return // no third result could move the median above the limit
+	}
+
+	results = append(results, run(random))
 	slices.Sort(results)
-	return results[1]
+	if results[1] > limit {
+		tb.Errorf("%s: got %v, want a median of at most %v", name, results, limit)
+	}
 }
 
 type lockedSource struct {

@@ -1,9 +1,12 @@
 package testutil
 
 import (
+	"math/bits"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestSeeds(t *testing.T) {
@@ -35,4 +38,28 @@ func TestOneSeedReplaysTheWholeTest(t *testing.T) {
 	check(t)
 	synctest.Test(t, check)
 	t.Run("a/subtest", check)
+}
+
+// errorRecorder notes an error instead of failing the test.
+type errorRecorder struct {
+	testing.TB
+	failed bool
+}
+
+func (r *errorRecorder) Errorf(string, ...any) { r.failed = true }
+
+func TestMedianToleratesOneBadRunOfThree(t *testing.T) {
+	for badRuns := range uint(8) { // one bit for each run
+		recorder := &errorRecorder{TB: t}
+		remaining := badRuns
+		WantMedianWithin(recorder, 0, "wait", func(*rand.Rand) time.Duration {
+			wait := time.Duration(remaining & 1)
+			remaining >>= 1
+			return wait
+		})
+
+		if want := bits.OnesCount(badRuns) > 1; recorder.failed != want {
+			t.Errorf("bad runs %03b: failed is %t, want %t", badRuns, recorder.failed, want)
+		}
+	}
 }

@@ -45,7 +45,7 @@ func (w *world) sell(random *rand.Rand, orders int) time.Duration {
 }
 
 func TestSlowReceiverWithRoomGetsOrdersAtOnce(t *testing.T) {
-	wait := testutil.MedianOfThree(t, func(random *rand.Rand) (wait time.Duration) {
+	testutil.WantMedianWithin(t, 5*time.Second, "p95 of the orders' waits", func(random *rand.Rand) (wait time.Duration) {
 		inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
 			if isOrder(r) {
 				time.Sleep(seconds(min(12, 5*math.Exp(0.4*random.NormFloat64()))))
@@ -56,10 +56,6 @@ func TestSlowReceiverWithRoomGetsOrdersAtOnce(t *testing.T) {
 		})
 		return wait
 	})
-
-	if wait > 5*time.Second {
-		t.Errorf("orders waited %v at the p95 in the median run", wait)
-	}
 }
 
 func TestWaitingOrdersAreReported(t *testing.T) {
