@@ -166,6 +166,7 @@ func (r *sweepRun) inOutage() bool { return r.failure.lasting && len(r.statement
 
 // withFaults calls one of the writer's methods.
 func (r *sweepRun) withFaults(call func() error) (err error) {
+	faultWasAhead := len(r.statements) < r.failAt
 	r.injector.During(func() { err = call() }, r.chooseFault)
 	r.saveRacing() // if the call ended before its upsert
 
@@ -178,8 +179,12 @@ func (r *sweepRun) withFaults(call func() error) (err error) {
 	if isClientTimeout(err) {
 		r.Fatalf("a statement hung: %v", err)
 	}
-	if err == nil && r.inOutage() {
-		r.Fatal("false success: a call succeeded, although its last statement failed")
+
+	// The store recovers from other single faults by itself.
+	diskWasFull := r.failure.Code == diskFull && faultWasAhead && len(r.statements) >= r.failAt
+	mustFail := diskWasFull || r.inOutage()
+	if mustFail && err == nil {
+		r.Fatal("false success: a call succeeded, although its statement failed")
 	}
 	return err
 }
