@@ -39,6 +39,11 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 		return err
 	}
 
+	// A new link can start in the middle of an earlier item than the one being assembled. If both have the same cart and
+	// length, their parts would form a payload that was never sent.
+	if p.recv.header.seq == 1 {
+		clear(p.recv.assemblies[:])
+	}
 	todo, err := c.handleItems(p, &r)
 
 	// Account for the delivered items even if the link has since failed, because this node has them either way. Changes
