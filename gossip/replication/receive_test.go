@@ -1,0 +1,68 @@
+package replication
+
+import (
+	"errors"
+	"slices"
+	"testing"
+)
+
+// receiveItems passes b the next frame of its link with a, which consists of the given encoded items.
+func receiveItems(a, b *testNode, items ...[]byte) error {
+	p := b.peerLocked(a.start)
+	frame := appendHeader(nil, &header{wire: p.wire, seq: p.in.received + 1})
+	return b.Receive(a.start, append(frame, slices.Concat(items...)...))
+}
+
+// An acknowledgement covers all items of a frame, so there is none for a frame that was not processed to its end.
+func TestMalformedItemIsNeitherDeliveredNorAcknowledged(t *testing.T) {
+	short := (&item{kind: kindDelta, id: cartID(1), body: eventDelta(1, 1)}).encode()
+	long := (&item{kind: kindDelta, id: cartID(1), body: make([]byte, maxPiece)}).encode()
+	split := func(encoded []byte) (items [][]byte) {
+		parts(cartID(1), encoded, func(part []byte, _ bool) { items = append(items, part) })
+		return items
+	}
+
+	for name, test := range map[string]struct {
+		items     [][]byte
+		delivered int
+	}{
+		"truncated":                {items: [][]byte{short[:len(short)-1]}},
+		"truncated, in parts":      {items: split(long[:len(long)-1])},
+		"trailing bytes, in parts": {items: split(slices.Concat(long, short))},
+		"one item too many":        {items: slices.Repeat([][]byte{short}, maxItems+1), delivered: maxItems},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := connected(t, 2)
+			a, b := s.nodes[0], s.nodes[1]
+			b.carts.tolerant = true
+			in := &b.peerLocked(a.start).in
+			before := in.received
+
+			if err := receiveItems(a, b, test.items...); !errors.Is(err, ErrMalformed) {
+				t.Errorf("got %v, want ErrMalformed", err)
+			}
+			expect(t, "deliveries", b.carts.delivered, test.delivered)
+			expect(t, "last frame to acknowledge", in.received, before)
+		})
+	}
+}
+
+func TestRepairMessagesDoNotPileUpBehindAHungJob(t *testing.T) {
+	const fitting = 64
+	s := connected(t, 2)
+	a, b := s.nodes[0], s.nodes[1]
+	message := (&item{kind: kindVector, id: cartID(1), body: make([]byte, maxQueuedBytes/fitting-itemOverhead)}).encode()
+
+	for range 2 { // finished jobs must free their share of the limit
+		for range fitting + 5 {
+			if err := receiveItems(a, b, message); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect(t, "queued messages", len(b.jobs), fitting)
+
+		for len(b.jobs) > 0 {
+			b.work()
+		}
+	}
+}
