@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 )
 
 // receiveItems passes b the next frame of its link with a, which consists of the given encoded items.
@@ -65,4 +66,25 @@ func TestRepairMessagesDoNotPileUpBehindAHungJob(t *testing.T) {
 			b.work()
 		}
 	}
+}
+
+// The sender cannot tell which carts a rejected envelope had, so it must compare all of them with the other region.
+func TestRejectionByARemoteBridgeStartsRepair(t *testing.T) {
+	s := connectedRegions(t, 1, "eu us")
+	a, b := s.nodes[0], s.nodes[1]
+	a.cross(cartID(1))
+	s.now = s.now.Add(batchDelay)
+	a.Next(b.start, nil)
+
+	in := &b.linkedLocked(a.start).in
+	seq := in.received + 1
+	in.record(seq, []rejection{{seq: seq, needsState: true}})
+	ack, _ := b.Next(a.start, nil)
+	if err := a.Receive(b.start, ack); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, "synced after the rejection", a.SyncedAbroad(), false)
+
+	s.run(5 * time.Second)
+	s.expectOwned(cartID(1))
 }
