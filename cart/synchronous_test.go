@@ -1,0 +1,56 @@
+package cart
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+// synchronousStore is a store.SynchronousStore whose commits always wait for a standby.
+type synchronousStore struct{ *fakeStore }
+
+func (synchronousStore) Synchronous() bool { return true }
+
+// A peer may have read a change that only the primary has, so its watermark does not prove that the standby has it.
+func TestWatermarkDoesNotReplaceASynchronousCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, sharedOptions(synchronousStore{db}, newFakeReplicator()))
+		c := create(t, s)
+		_, release := db.blockCommits()
+		defer release()
+
+		write := c.begin("", addN("A", 1))
+		s.Mark(9, c.id, watermark{stored: extentOf(inspect(s, c.id).Latest)}.encode())
+		wantPending(t, write)
+
+		release()
+		wantResponse(t, write, "A=1")
+	})
+}
+
+// A retry can load a write whose commit was interrupted before the standby had it.
+func TestReplayWaitsForASynchronousCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, sharedOptions(synchronousStore{db}, newFakeReplicator()))
+		c := create(t, s)
+		q := Request{Key: "k", Durability: store.Database, Steps: []rules.Step{{Command: addN("A", 1)}}}
+		c.request(q)
+
+		other := c.at(start(t, sharedOptions(synchronousStore{db}, newFakeReplicator())))
+		_, release := db.blockCommits()
+		defer release()
+		retry := make(chan response, 1)
+		go func() {
+			result, err := other.try(q)
+			retry <- response{result, err}
+		}()
+		wantPending(t, retry)
+
+		release()
+		wantReplayed(t, wantResponse(t, retry, "A=1"), true)
+	})
+}
