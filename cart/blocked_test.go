@@ -258,3 +258,45 @@ func TestAcknowledgementCoversOnlyItsPayload(t *testing.T) {
 		wantResponse(t, add, "A=3")
 	})
 }
+
+// Only safe changes overtake an abandoned one, and they stay safe when fewer peers than a quorum acknowledge them again.
+func TestOnlySafeChangesOvertake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 2)
+		db.put(x.id, x.states[1])
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator(), Tolerate: 2})
+		c := x.client(t, s)
+		c.want("A=1")
+
+		unconfirmed, _ := author{t, 5, time.Now()}.step(x.states[1], addN("C", 1))
+		write := c.begin("", addN("B", 1))
+		deliver(t, s, x.id, payload(unconfirmed))
+		s.Arrive("us", true, x.id, payload(x.deltas[2]))
+		deliver(t, s, x.id, whole(x.states[2]))
+
+		wantReason(t, (<-write).err, rules.NotDurable)
+		c.want("A=2")
+	})
+}
+
+// A safe change cannot overtake the creation of its cart.
+func TestSafeChangeWaitsForAnAbandonedCreation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, Options{Replicator: newFakeReplicator(), Tolerate: 2})
+		synctest.Wait()
+		x := newPeerCart(t, time.Now(), 1)
+		c := x.client(t, s)
+		deliver(t, s, x.id, whole(x.states[1]))
+		_, err := s.Read(t.Context(), x.id, c.access(), nil)
+		wantReason(t, err, rules.Unavailable)
+		testutil.Sleep(giveUpOnPeers)
+
+		safe, _ := author{t, 5, time.Now()}.step(x.states[1], addN("B", 1))
+		s.Arrive("us", true, x.id, payload(safe))
+		_, err = s.Read(t.Context(), x.id, c.access(), nil)
+		wantReason(t, err, rules.Unavailable)
+
+		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
+		c.want("A=1 B=1")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // laggingPeers acknowledge changes immediately, but the slowest of them takes lag to answer a fetch.
@@ -117,4 +118,27 @@ func TestEraseConditions(t *testing.T) {
 	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfMatch: []uint64{was}})
 	wantReason(t, err, rules.PreconditionFailed)
 	c.want("A=1")
+}
+
+// A write that an erasure overtakes must leave no trace, not even at a peer that does not have the tombstone yet.
+func TestWriteToAnErasedCartIsNotPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Replicator: peers})
+		c := createUnsaved(t, s, peers)
+		finishWrite := c.holdWriteLockUntilErased("late", addN("B", 1))
+		deliver(t, s, c.id, whole(&crdt.State{Erased: true}))
+		synctest.Wait()
+		before := len(peers.sent)
+
+		finishWrite()
+		synctest.Wait()
+
+		if len(peers.sent) != before {
+			t.Error("the write was replicated after the erasure")
+		}
+		if stored := db.state(c.id); !stored.Erased {
+			t.Errorf("the store has %s, want a tombstone", dumpOf(stored))
+		}
+	})
 }

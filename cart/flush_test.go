@@ -171,3 +171,29 @@ func TestOnlyAClusterReportsAFlushPause(t *testing.T) {
 		t.Errorf("an idle cluster reports a pause of %v, want %v", got, minPause)
 	}
 }
+
+// A handover compares the versions of carts, which leave out a change whose base is missing. No peer is known to hold that change.
+func TestFlushDoesNotLeaveAChangeAfterAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		x := newPeerCart(t, time.Now(), 3)
+		db.put(x.id, x.states[1])
+		s := start(t, sharedOptions(db, peers))
+		_, release := db.blockCommits()
+		defer release()
+		deliver(t, s, x.id, payload(x.deltas[3]))
+		x.client(t, s).want("A=1")
+		peers.handedOver.Store(true)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 3*giveUpAfter)
+		defer cancel()
+		if err := s.Flush(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Flush with a gap: got %v, want a timeout", err)
+		}
+
+		deliver(t, s, x.id, payload(x.deltas[2]))
+		if err := s.Flush(t.Context()); !errors.Is(err, ErrLeft) {
+			t.Errorf("Flush without a gap: got %v, want ErrLeft", err)
+		}
+	})
+}

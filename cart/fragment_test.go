@@ -361,3 +361,22 @@ func TestGapBlocksNoOtherFragment(t *testing.T) {
 		}
 	})
 }
+
+// A load takes the contents of a verified local store as durable, and would acknowledge a retry on that basis.
+func TestLocalStoreGetsOnlySafeFragments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 2)
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator(), Tolerate: 2})
+		synctest.Wait()
+		deliver(t, s, x.id, whole(x.states[1]))
+		s.Deliver(8, x.id, payload(x.deltas[2])) // from another sender, so that it is a fragment of its own
+
+		for _, confirmed := range x.states[1:] {
+			s.Mark(9, x.id, watermark{durable: extentOf(confirmed)}.encode())
+			synctest.Wait()
+			if got, want := dumpOf(db.state(x.id)), dumpOf(confirmed); got != want {
+				t.Errorf("the store has %s, want %s", got, want)
+			}
+		}
+	})
+}

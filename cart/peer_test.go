@@ -310,3 +310,29 @@ func TestPartialWatermarks(t *testing.T) {
 		checkQueues(t, s)
 	})
 }
+
+// A peer must not conclude from a failed load that a cart does not exist.
+func TestFailedReloadRulesOutOnlyAMissingCart(t *testing.T) {
+	for cause, mayExist := range map[error]bool{store.ErrUnavailable: true, rules.ErrNotFound: false} {
+		synctest.Test(t, func(t *testing.T) {
+			db, x := newFakeStore(), newPeerCart(t, time.Now(), 1)
+			db.put(x.id, x.states[1])
+			s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
+			synctest.Wait()
+			db.hookLoad(func(context.Context, rules.ID) error { return cause })
+
+			got, known := s.Reload(x.id)(t.Context())
+			if known != mayExist || !bytes.Equal(got, whole(new(crdt.State))) {
+				t.Errorf("%v: got %x, %t; want an empty state and %t", cause, got, known, mayExist)
+			}
+		})
+	}
+}
+
+// Without an error, the caller would discard a spill file that a newer release can still restore.
+func TestUndecodableSpilledChangeIsReported(t *testing.T) {
+	s := start(t, Options{})
+	if err := s.TakeUp(rules.NewID(), []byte("x")); !errors.Is(err, store.ErrNewer) {
+		t.Errorf("got %v, want ErrNewer", err)
+	}
+}
