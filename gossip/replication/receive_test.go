@@ -88,3 +88,18 @@ func TestRejectionByARemoteBridgeStartsRepair(t *testing.T) {
 	s.run(5 * time.Second)
 	s.expectOwned(cartID(1))
 }
+
+// A header repeats the rejections that the sender has not confirmed yet. They must not hide the new ones after them.
+func TestRepeatedRejectionHidesNoLaterOne(t *testing.T) {
+	s := connected(t, 2)
+	a, b := s.nodes[0], s.nodes[1]
+	s.latency = 5 * time.Millisecond
+	b.carts.reject = func([16]byte) bool { return true }
+
+	first := a.change(cartID(1))
+	s.run(2 * nagleDelay)
+	second := a.change(cartID(2))
+	s.run(4 * s.latency)
+
+	expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{nil, nil})
+}
