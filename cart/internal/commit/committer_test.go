@@ -211,3 +211,43 @@ func TestRejectedItemIsQuarantined(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseRetriesQuarantinedItems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newItem()
+		c := New(options(func([]store.Change) error {
+			if a.rejections > 0 {
+				return nil
+			}
+			return store.RefusedError{Carts: map[rules.ID]error{a.id: errors.New("row is locked")}}
+		}))
+		c.Enqueue(a)
+		go c.Run()
+		synctest.Wait()
+
+		if err := c.Close(t.Context()); err != nil || a.saves != 1 {
+			t.Errorf("got %v and %d saves, want nil and 1", err, a.saves)
+		}
+	})
+}
+
+// Callers take an empty backlog as proof that everything is saved.
+func TestBacklogIncludesTheRestOfASplitBatch(t *testing.T) {
+	unsaved := 3 * maxBatchBytes / itemSize
+	var c *Committer
+	c = New(options(func(changes []store.Change) error {
+		if got := c.Backlog().Carts; got != unsaved {
+			t.Errorf("the backlog has %d carts, want %d", got, unsaved)
+		}
+		unsaved -= len(changes)
+		return nil
+	}))
+	for range unsaved {
+		c.Enqueue(newItem())
+	}
+
+	go c.Run()
+	if err := c.Close(t.Context()); err != nil || unsaved != 0 {
+		t.Errorf("got %v and %d unsaved carts, want nil and 0", err, unsaved)
+	}
+}
