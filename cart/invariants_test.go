@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"cartd/cart/rules"
 	"cartd/internal/base/slots"
 )
 
@@ -49,4 +50,12 @@ func wantNothingLeft(t *testing.T, s *Service) {
 	checkMemory(t, s)
 	checkIndex(t, s)
 	wantNothingUnsaved(t, s)
+}
+
+// wantInStore compares the lines of a stored cart, in the format of linesOf.
+func wantInStore(t *testing.T, db *fakeStore, id rules.ID, lines string) {
+	t.Helper()
+	if got := db.state(id); got == nil || linesOf(got) != lines {
+		t.Errorf("the store has %s, want %s", dumpOf(got), lines)
+	}
 }
