@@ -381,3 +381,60 @@ func TestSafeChangesAreNotWatched(t *testing.T) {
 		}
 	})
 }
+
+// A load would take a failed write in the local store as durable, so its cart must stay in memory although it is saved.
+func TestEvictionDoesNotAcknowledgeAFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers := newFakeReplicator()
+		s := start(t, Options{Replicator: peers})
+		c := createUnsaved(t, s, peers)
+		wantReason(t, (<-c.begin("k", addN("A", 1))).err, rules.NotDurable)
+
+		evictOne(s, c.id)
+
+		wantReason(t, (<-c.begin("k", addN("A", 1))).err, rules.NotDurable)
+		c.want("A=2")
+	})
+}
+
+func TestWriteQuorumNeedsDistinctLiveHolders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers, x := newFakeStore(), newFakeReplicator(), newPeerCart(t, time.Now(), 0)
+		db.put(x.id, x.states[0])
+		s := start(t, Options{Store: db, Replicator: peers, Tolerate: 2})
+		write := x.client(t, s).begin("", addN("A", 1))
+		held := peers.sent[0].held
+
+		held(1)
+		held(1)
+		wantPending(t, write)
+
+		peers.setDead(1)
+		peers.setPeers(1)
+		held(2)
+		wantPending(t, write)
+
+		peers.setPeers(2)
+		held(3)
+		wantResponse(t, write, "A=1")
+	})
+}
+
+// A peer that sends a whole cart holds the writes in it, unless that peer is stopping.
+func TestStateFromADepartingPeerAcknowledgesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const departing, staying = 1, 2
+		peers := newFakeReplicator()
+		s := start(t, Options{Replicator: peers})
+		c := createUnsaved(t, s, peers)
+		write := c.begin("", addN("A", 1))
+		state := whole(inspect(s, c.id).Latest)
+
+		peers.setDead(departing)
+		s.Deliver(departing, c.id, state)
+		wantPending(t, write)
+
+		s.Deliver(staying, c.id, state)
+		wantResponse(t, write, "A=3")
+	})
+}

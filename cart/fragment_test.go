@@ -380,3 +380,51 @@ func TestLocalStoreGetsOnlySafeFragments(t *testing.T) {
 		}
 	})
 }
+
+// A saved fragment stays in memory during a load. A delta that continues it must not count as saved too.
+func TestDeltaAfterASavedFragmentIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 2)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		gate := make(chan struct{})
+		db.hookLoad(func(context.Context, rules.ID) error {
+			<-gate
+			return nil
+		})
+		write := x.client(t, s).begin("", addN("B", 1))
+
+		for _, d := range x.deltas {
+			deliver(t, s, x.id, payload(d))
+			s.table.FlushNow()
+			synctest.Wait()
+		}
+		wantInStore(t, db, x.id, "A=2")
+
+		close(gate)
+		<-write
+	})
+}
+
+// A spill file needs all unsaved fragments. Another region shows what it gets, so it must get only the confirmed ones.
+func TestUnconfirmedFragmentIsSpilledButNotDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newPeerCart(t, time.Now(), 2)
+		s := start(t, Options{Shared: true, Replicator: newFakeReplicator(), Tolerate: 2})
+		deliver(t, s, x.id, whole(x.states[1]))
+		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
+		deliver(t, s, x.id, payload(x.deltas[2]))
+
+		durable := joined(t, new(crdt.State), s.UnsavedDurable(x.id)...)
+		if got := linesOf(durable); got != "A=1" {
+			t.Errorf("the durable changes give %q, want A=1", got)
+		}
+
+		spilled := new(crdt.State)
+		for _, change := range s.EachLacking {
+			spilled = joined(t, spilled, change)
+		}
+		if got := linesOf(spilled); got != "A=2" {
+			t.Errorf("the spilled changes give %q, want A=2", got)
+		}
+	})
+}

@@ -139,3 +139,20 @@ func TestSpilledChangeJoinsCartThatLoadsMeanwhile(t *testing.T) {
 		x.client(t, s).want("B=2")
 	})
 }
+
+// Unlike a peer, a spill file cannot be asked for the whole cart.
+func TestSpilledChangeWaitsForItsBase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 3)
+		db.put(x.id, x.states[1])
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x.client(t, s).want("A=1")
+
+		if err := s.TakeUp(x.id, payload(x.deltas[3])); err != nil {
+			t.Fatal(err)
+		}
+		deliver(t, s, x.id, payload(x.deltas[2]))
+
+		x.client(t, s).want("A=3")
+	})
+}

@@ -6,6 +6,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // synchronousStore is a store.SynchronousStore whose commits always wait for a standby.
@@ -19,38 +20,46 @@ func TestWatermarkDoesNotReplaceASynchronousCommit(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, sharedOptions(synchronousStore{db}, newFakeReplicator()))
 		c := create(t, s)
-		_, release := db.blockCommits()
-		defer release()
+		entered, releaseFirst := db.blockCommits()
+		first := c.begin("", addN("A", 1))
+		<-entered
+		_, releaseSecond := db.blockCommits()
+		defer releaseSecond()
+		second := c.begin("", addN("A", 1))
 
-		write := c.begin("", addN("A", 1))
 		s.Mark(9, c.id, watermark{stored: extentOf(inspect(s, c.id).Latest)}.encode())
-		wantPending(t, write)
+		releaseFirst()
+		wantResponse(t, first, "A=1")
+		wantPending(t, second)
 
-		release()
-		wantResponse(t, write, "A=1")
+		releaseSecond()
+		wantResponse(t, second, "A=2")
 	})
 }
 
 // A retry can load a write whose commit was interrupted before the standby had it.
 func TestReplayWaitsForASynchronousCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db := newFakeStore()
-		s := start(t, sharedOptions(synchronousStore{db}, newFakeReplicator()))
-		c := create(t, s)
-		q := Request{Key: "k", Durability: store.Database, Steps: []rules.Step{{Command: addN("A", 1)}}}
-		c.request(q)
+	for _, want := range []store.Durability{store.Database, store.Default.InTwoZones()} {
+		synctest.Test(t, func(t *testing.T) {
+			db := newFakeStore()
+			s := start(t, sharedOptions(synchronousStore{db}, newFakeReplicator()))
+			c := create(t, s)
+			q := Request{Key: "k", Durability: want, Steps: []rules.Step{{Command: addN("A", 1)}}}
+			c.request(q)
 
-		other := c.at(start(t, sharedOptions(synchronousStore{db}, newFakeReplicator())))
-		_, release := db.blockCommits()
-		defer release()
-		retry := make(chan response, 1)
-		go func() {
-			result, err := other.try(q)
-			retry <- response{result, err}
-		}()
-		wantPending(t, retry)
+			other := c.at(start(t, sharedOptions(synchronousStore{db}, newFakeReplicator())))
+			_, release := db.blockCommits()
+			defer release()
+			retry := make(chan response, 1)
+			go func() {
+				result, err := other.try(q)
+				retry <- response{result, err}
+			}()
+			testutil.Sleep(2 * hedgeAfter)
+			wantPending(t, retry)
 
-		release()
-		wantReplayed(t, wantResponse(t, retry, "A=1"), true)
-	})
+			release()
+			wantReplayed(t, wantResponse(t, retry, "A=1"), true)
+		})
+	}
 }

@@ -84,3 +84,61 @@ func TestNonOwnerLearnsOfAnErasure(t *testing.T) {
 		})
 	}
 }
+
+// wantLastWatermark checks the newest watermark that was sent to the peers.
+func wantLastWatermark(t *testing.T, peers *fakeReplicator, want watermark) {
+	t.Helper()
+	synctest.Wait()
+	if len(peers.marks) == 0 {
+		t.Fatal("no watermark was sent")
+	}
+	if got := peers.marks[len(peers.marks)-1]; !bytes.Equal(got, want.encode()) {
+		t.Errorf("got the watermark %x, want %x", got, want.encode())
+	}
+}
+
+// Peers drop the changes that a watermark reports as saved, and show those that it reports as durable.
+func TestWatermarkOmitsAWriteDuringTheCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers, Tolerate: 2}))
+		entered, release := db.blockCommits()
+		first := c.begin("", addN("A", 1))
+		<-entered
+		second := c.begin("", addN("A", 1))
+
+		release()
+		saved := extentOf(wantResponse(t, first, "A=1").State)
+
+		wantLastWatermark(t, peers, watermark{stored: saved, durable: saved})
+		<-second
+	})
+}
+
+// Another node may have the only copy of a fragment's base.
+func TestWatermarkOfAFragmentOmitsItsBase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers, x := newFakeReplicator(), newPeerCart(t, time.Now(), 2)
+		s := start(t, sharedOptions(newFakeStore(), peers))
+
+		deliver(t, s, x.id, payload(x.deltas[2]))
+		s.table.FlushNow()
+
+		wantLastWatermark(t, peers, watermark{base: x.states[1].VV, stored: extentOf(x.states[2])})
+	})
+}
+
+// A peer's watermark describes that peer's local store.
+func TestWatermarkLeavesFragmentsToALocalStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 1)
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator(), Tolerate: 2})
+		deliver(t, s, x.id, whole(x.states[1]))
+
+		all := extentOf(x.states[1])
+		s.Mark(9, x.id, watermark{stored: all, durable: all}.encode())
+		synctest.Wait()
+
+		wantInStore(t, db, x.id, "A=1")
+	})
+}

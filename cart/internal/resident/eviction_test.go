@@ -59,6 +59,9 @@ func TestChangeSurvivesEvictionBeforeTheLock(t *testing.T) {
 				t.Error("the change was rejected")
 			}
 		},
+		"spill file": func(_ *testing.T, table *Table) {
+			table.holdSafe(id, h.deltas[1], crdt.AppendDelta(nil, h.deltas[1]))
+		},
 		"request": func(t *testing.T, table *Table) {
 			r, err := table.Acquire(t.Context(), id, source.StoreOnly)
 			if err != nil {
