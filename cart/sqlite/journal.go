@@ -63,15 +63,15 @@ type journal struct {
 }
 
 // openJournal opens or creates the journal files in dir, and prepares to append after their contents. covered is the
-// number of the last batch that snapshots cover.
-func openJournal(dir string, contents [2]fileContent, covered int64) (*journal, error) {
+// number of the last batch that snapshots cover. The journal uses each file through the result of wrap.
+func openJournal(dir string, contents [2]fileContent, covered int64, wrap func(*os.File) file) (*journal, error) {
 	j := &journal{dir: dir, last: covered, spare: true}
 	for i := range j.files {
 		f, err := openFile(journalName(dir, i))
 		if err != nil {
 			return nil, errors.Join(err, j.close())
 		}
-		j.files[i] = journalFile{f}
+		j.files[i] = wrap(f)
 		info, err := f.Stat()
 		if err != nil {
 			return nil, errors.Join(err, j.close())

@@ -218,7 +218,7 @@ func joined(changes []store.Change) *crdt.State {
 			}
 		}
 	}
-	if len(state.VV) == 0 {
+	if len(state.VV) == 0 && !state.Erased {
 		return nil
 	}
 	return state

@@ -58,6 +58,8 @@ type Store struct {
 	lock    *os.File
 	scratch string // temporary directory that Close removes, or ""
 
+	wrapFile func(*os.File) file // adapts the journal's files; tests replace it to inject faults
+
 	commitMu sync.Mutex // held during each commit; guards the next three fields
 	journal  *journal
 	frame    []byte // reusable buffer for commits
@@ -124,6 +126,7 @@ func newStore(opts Options) *Store {
 		opts:       opts,
 		covered:    -1,
 		log:        opts.Logger,
+		wrapFile:   func(f *os.File) file { return journalFile{f} },
 		pending:    make(map[rules.ID]entry),
 		damaged:    make(map[rules.ID]bool),
 		incomplete: make(map[rules.ID]bool),
@@ -183,7 +186,7 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 	}
 	s.pending, s.unsaved = found.pending(), size
 	s.replayed.Store(len(s.pending) > 0)
-	s.journal, err = openJournal(dir, contents, covered)
+	s.journal, err = openJournal(dir, contents, covered, s.wrapFile)
 	return err
 }
 
