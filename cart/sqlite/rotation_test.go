@@ -1,6 +1,10 @@
 package sqlite
 
-import "testing"
+import (
+	"errors"
+	"syscall"
+	"testing"
+)
 
 // commitAndRotate commits a new cart, and starts a round that never writes its snapshots.
 func commitAndRotate(t *testing.T, s *Store) *basket {
@@ -43,4 +47,40 @@ func TestRotationKeepsReplayedBatches(t *testing.T) {
 	h := newHistory(t)
 	b := commitAndRotate(t, open(t, h.dir))
 	wantAfterCrash(t, h.dir, append(h.baskets, b)...)
+}
+
+// TestFailedStoreDoesNotRotate checks that a batch whose sync failed cannot hide the first batch of the next process.
+func TestFailedStoreDoesNotRotate(t *testing.T) {
+	for name, rotate := range map[string]func(r *rig, failStore func()) error{
+		"round": func(r *rig, failStore func()) error {
+			failStore()
+			return r.store.round()
+		},
+		"scrub": func(r *rig, failStore func()) error {
+			// The store fails during the second and last transaction of the scrub's first round.
+			r.faults.beforeCommit = func() { r.faults.beforeCommit = failStore }
+			return r.store.Scrub(background)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, t.TempDir())
+			r.must("open", r.open(Options{}))
+			b := r.newCart()
+			r.must("commit", r.commit(b.add(t, "apples")))
+
+			err := rotate(r, func() {
+				r.must("commit", r.commit(b.add(t, "pears")))
+				r.store.replaceJournal(func(f file) file { return unsyncedFile{f} })
+				_ = r.commit(b.add(t, "plums")) // rotate returns the same error
+			})
+			if !errors.Is(err, syscall.EIO) {
+				t.Fatalf("got %v, want %v", err, syscall.EIO)
+			}
+			r.kill()
+
+			next := newBasket()
+			commit(t, open(t, r.dir), next.add(t, "apples"))
+			wantAfterCrash(t, r.dir, next, b)
+		})
+	}
 }

@@ -66,14 +66,27 @@ func (s *Store) scrubJournalLocked(ctx context.Context) error {
 		if err := s.roundLocked(); err != nil {
 			return err
 		}
-		s.commitMu.Lock()
-		err := step()
-		s.commitMu.Unlock()
-		if isDiskUnavailable(err) {
-			return wrapDiskError(err)
-		} else if err != nil {
-			return s.fail("writing the journal", err)
+		if err := s.changeJournal(step); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// changeJournal calls step between commits. Like rotateJournal, it leaves the files of a failed store alone.
+func (s *Store) changeJournal(step func() error) error {
+	s.commitMu.Lock()
+	defer s.commitMu.Unlock()
+	if err := s.Err(); err != nil {
+		return err
+	}
+
+	err := step()
+	if isDiskUnavailable(err) {
+		return wrapDiskError(err)
+	}
+	if err != nil {
+		return s.fail("writing the journal", err)
 	}
 	return nil
 }

@@ -216,6 +216,13 @@ func (s *Store) hurryWhenDone(ctx context.Context) (release func()) {
 func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
+
+	// A failed commit may have left a complete frame. The next process would reuse its number in the new file, and a replay
+	// would then skip that acknowledged batch.
+	if err := s.Err(); err != nil {
+		return 0, size, err
+	}
+
 	s.mu.Lock()
 	size = s.unsaved
 	s.mu.Unlock()
