@@ -28,6 +28,11 @@ const (
 	opCarry      operation = "carry"
 )
 
+var (
+	fileOperations  = []operation{opWriteHeader, opWriteFrame, opPreallocate, opSync, opTruncate}
+	roundStatements = []operation{opBegin, opCommit, opRead, opInsert, opUpdate, opMove, opEnqueue, opEmptyTable, opCarry}
+)
+
 // faultMode says how operations fail.
 type faultMode struct {
 	name       string
