@@ -22,7 +22,6 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/base/fileutil"
 )
 
 // The header identifies the file format and its version.
@@ -48,7 +47,12 @@ type Change struct {
 // Write atomically creates or replaces the file at path, and returns the number of changes written. The file is synced
 // when Write returns nil, and only its owner can read it. If there are no changes, Write leaves path untouched.
 func Write(path string, changes iter.Seq[Change]) (n int, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+partSuffix) // mode 0600
+	return replace(osDisk{}, path, changes)
+}
+
+// replace implements Write on d.
+func replace(d disk, path string, changes iter.Seq[Change]) (n int, err error) {
+	f, err := d.createTemp(filepath.Dir(path), filepath.Base(path)+".*"+partSuffix) // mode 0600
 	if err != nil {
 		return 0, fmt.Errorf("spill: %w", err)
 	}
@@ -61,10 +65,10 @@ func Write(path string, changes iter.Seq[Change]) (n int, err error) {
 	if err = errors.Join(err, f.Close()); err != nil || n == 0 {
 		return 0, wrap(err)
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err := d.rename(f.Name(), path); err != nil {
 		return 0, wrap(err)
 	}
-	return n, wrap(fileutil.SyncDir(filepath.Dir(path)))
+	return n, wrap(d.syncDir(filepath.Dir(path)))
 }
 
 func wrap(err error) error {
@@ -74,7 +78,7 @@ func wrap(err error) error {
 	return err
 }
 
-func write(f *os.File, changes iter.Seq[Change]) (n int, err error) {
+func write(f file, changes iter.Seq[Change]) (n int, err error) {
 	w := bufio.NewWriterSize(f, 1<<20)
 	_, _ = w.WriteString(header) // Flush returns any error
 	var number [8]byte

@@ -72,6 +72,20 @@ func TestNothingToWrite(t *testing.T) {
 	}
 }
 
+func TestEmptyWriteKeepsEarlierFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "unsaved")
+	want := changesOfSizes(3)
+	for _, changes := range [][]Change{want, nil} {
+		if _, err := Write(path, slices.Values(changes)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got, err := collect(path); err != nil || !slices.EqualFunc(got, want, equal) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
 // TestDamage truncates and corrupts a file at every byte. Read must report an error and yield only intact changes.
 func TestDamage(t *testing.T) {
 	want := changesOfSizes(3, 40, 1)
