@@ -54,6 +54,12 @@ type injector struct {
 	beforeCommit func() // called once, before the next COMMIT
 }
 
+// failAfterCommit makes the operation after the next COMMIT fail as on a full disk.
+func (in *injector) failAfterCommit() {
+	in.diskFull = true
+	in.beforeCommit = func() { in.failAt = len(in.trace) + 2 }
+}
+
 // fails records an operation and reports whether it should fail.
 func (in *injector) fails(op operation) bool {
 	in.trace = append(in.trace, op)

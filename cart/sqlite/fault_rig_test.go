@@ -31,6 +31,14 @@ func newRig(t *testing.T, dir string) *rig {
 	return r
 }
 
+// openRig returns a rig with a new, open store.
+func openRig(t *testing.T) *rig {
+	t.Helper()
+	r := newRig(t, t.TempDir())
+	r.must("open", r.open(Options{}))
+	return r
+}
+
 // newCart returns a cart that the checks include. Ids ascend, so that each run writes the rows in the same order.
 func (r *rig) newCart() *basket {
 	b := newBasket()

@@ -63,8 +63,7 @@ func TestFailedStoreDoesNotRotate(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, t.TempDir())
-			r.must("open", r.open(Options{}))
+			r := openRig(t)
 			b := r.newCart()
 			r.must("commit", r.commit(b.add(t, "apples")))
 
@@ -83,4 +82,18 @@ func TestFailedStoreDoesNotRotate(t *testing.T) {
 			wantAfterCrash(t, r.dir, next, b)
 		})
 	}
+}
+
+// TestIdleRoundDoesNotRotate checks that a restart finds the active file after a round without batches. A rotation would give
+// both headers the same batch number.
+func TestIdleRoundDoesNotRotate(t *testing.T) {
+	dir, restarted := t.TempDir(), t.TempDir()
+	first, second := newBasket(), newBasket()
+	s := open(t, dir)
+	round(t, s)
+	commit(t, s, first.add(t, "apples"))
+
+	copyDatabase(t, restarted, dir)
+	commit(t, open(t, restarted), second.add(t, "apples"))
+	wantAfterCrash(t, restarted, first, second)
 }

@@ -274,3 +274,34 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 		t.Errorf("got %d traces, %v; want none", traces(), err)
 	}
 }
+
+func TestScrubKeepsConcurrentCommits(t *testing.T) {
+	r := openRig(t)
+	var commitAgain func()
+	commitAgain = func() {
+		r.must("commit", r.commit(r.newCart().add(t, "apples")))
+		r.faults.beforeCommit = commitAgain
+	}
+	commitAgain()
+
+	scrub(t, r.store)
+	r.check("the scrub")
+}
+
+// TestScrubAfterFailedRound checks that a scrub finishes the round before it removes the only copy of a delta behind a gap.
+func TestScrubAfterFailedRound(t *testing.T) {
+	r := openRig(t)
+	b := r.newCart()
+	first := b.add(t, "apples")
+	withheld := deltaOnly(b.add(t, "pears"))
+	r.must("commit", r.commit(first, deltaOnly(b.add(t, "plums"))))
+
+	r.faults.failAfterCommit()
+	if err := r.store.round(); !errors.Is(err, store.ErrUnavailable) {
+		t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
+	}
+
+	scrub(t, r.store)
+	r.must("commit", r.commit(withheld))
+	r.check("closing the gap")
+}
