@@ -148,6 +148,9 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 			if got := s.Stats().Memory; got > 3*size {
 				t.Fatalf("memory grew to %d bytes after %d deltas", got, i+1)
 			}
+			if fragmentsOf(s, x.id) == 0 {
+				t.Fatal("a delta was released with a commit that did not have it")
+			}
 			checkMemory(t, s)
 		}
 		testutil.Sleep(time.Second)

@@ -58,10 +58,10 @@ func TestEachStatementFailsBehindAPoolerWithSynchronousCommits(t *testing.T) {
 	wantStatements(t, s.run(t, repeatSavedChanges, 0, failure{}), lockUnchanged)
 }
 
-// sweepAll gives every statement a plain error. It tries one in stride of the other pairs of a statement and a failure. A stride
-// that is coprime to the number of failures reaches each of them.
+// sweepAll gives every statement a late error, which is the easiest to overlook. It tries one in stride of the other pairs of a
+// statement and a failure. A stride that is coprime to the number of failures reaches each of them.
 func sweepAll(t *testing.T, s *sweep, stride uint64) {
-	plainError := failure{Fault: pgtest.Fault{Code: diskFull}}
+	lateError := failure{Fault: pgtest.Fault{Code: diskFull, Late: true}}
 	pair := testutil.Seed(t)
 
 	for _, w := range workloads {
@@ -72,7 +72,7 @@ func sweepAll(t *testing.T, s *sweep, stride uint64) {
 			for n := 1; n <= len(statements); n++ {
 				for _, f := range allFailures() {
 					pair++
-					if f == plainError || pair%stride == 0 {
+					if f == lateError || pair%stride == 0 {
 						s.run(t, w.run, n, f)
 					}
 				}

@@ -170,6 +170,30 @@ func TestPurgeOfUnjoinedDeltas(t *testing.T) {
 	}
 }
 
+// A purge reads a cart's row without blocking commits, and only then drops its expired deltas.
+func TestPurgeKeepsDeltasThatChangeMeanwhile(t *testing.T) {
+	s := open(t, t.TempDir())
+	for name, next := range map[string]func(*basket) store.Change{
+		"an adjacent delta": func(b *basket) store.Change { return deltaOnly(b.add(t, "plums")) },
+		"a full state":      func(b *basket) store.Change { return b.add(t, "plums") },
+	} {
+		b := newBasket()
+		base := deltaOnly(b.add(t, "apples"))
+		commit(t, s, deltaOnly(b.add(t, "pears")))
+
+		s.mu.Lock()
+		expired := s.pending[b.id]
+		s.mu.Unlock()
+		commit(t, s, next(b))
+		if s.dropPending(b.id, expired) {
+			t.Errorf("%s was dropped with the expired delta", name)
+		}
+
+		commit(t, s, base)
+		wantState(t, s, b)
+	}
+}
+
 // drawChanges generates changes to one cart by three authors, who sometimes join each other's states.
 func drawChanges(t *rapid.T, id rules.ID) []store.Change {
 	var authors [3]crdt.State

@@ -103,3 +103,30 @@ func TestRepeatedRejectionHidesNoLaterOne(t *testing.T) {
 
 	expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{nil, nil})
 }
+
+// Each direction numbers its own frames. A rejection must be kept until its report is confirmed, whichever side has sent more.
+func TestRejectionOutlastsFurtherFrames(t *testing.T) {
+	for busier := range 2 {
+		s := connected(t, 2)
+		a, b := s.nodes[0], s.nodes[1]
+		for range 20 {
+			s.nodes[busier].change(cartID(3))
+			s.run(10 * time.Millisecond)
+		}
+
+		b.carts.reject = func([16]byte) bool { return true }
+		sendUnanswered := func(id [16]byte) (holders *[]uint64) {
+			holders = a.change(id)
+			s.now = s.now.Add(nagleDelay)
+			frame, _ := a.Next(b.start, nil)
+			if err := b.Receive(a.start, frame); err != nil {
+				t.Fatal(err)
+			}
+			return holders
+		}
+		first, second := sendUnanswered(cartID(1)), sendUnanswered(cartID(2))
+		s.run(10 * time.Millisecond)
+
+		expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{nil, nil})
+	}
+}

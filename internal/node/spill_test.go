@@ -103,6 +103,36 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	}
 }
 
+func TestFailedSpillKeepsTheEarlierFile(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	dir, unusable := t.TempDir(), filetest.New(t, "")
+	c := regionConfig(t, "postgres://cartd@/cartd?host="+dir)
+	c.HasDataDir = false
+	t.Setenv("TMPDIR", dir)
+	m := mustStart(t, c)
+
+	d := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}.Add(new(crdt.State), "apples", 1)
+	m.service.Deliver(1, rules.NewID(), crdt.AppendDelta(nil, d))
+	earlier, err := m.writeSpill()
+	if earlier == "" || err != nil {
+		t.Fatalf("got %q, %v; want a spill file", earlier, err)
+	}
+
+	t.Setenv("TMPDIR", unusable)
+	if _, err := m.writeSpill(); err == nil {
+		t.Error("got no error without a usable directory")
+	}
+	if files := spillPaths(dir); !slices.Equal(files, []string{earlier}) {
+		t.Errorf("got the files %q after the failure, want %q", files, earlier)
+	}
+
+	t.Setenv("TMPDIR", dir)
+	later, err := m.writeSpill()
+	if files := spillPaths(dir); err != nil || !slices.Equal(files, []string{later}) {
+		t.Errorf("got the files %q and error %v after the retry, want %q", files, err, later)
+	}
+}
+
 // replaceLink atomically makes link a symbolic link to target.
 func replaceLink(t *testing.T, link, target string) {
 	t.Helper()

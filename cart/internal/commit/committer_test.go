@@ -251,3 +251,30 @@ func TestBacklogIncludesTheRestOfASplitBatch(t *testing.T) {
 		t.Errorf("got %v and %d unsaved carts, want nil and 0", err, unsaved)
 	}
 }
+
+// hungStore fails a commit only when it is canceled. The error also wraps class, if that is not nil.
+type hungStore struct{ class error }
+
+func (s hungStore) Commit(ctx context.Context, _ []store.Change) error {
+	<-ctx.Done()
+	return errors.Join(s.class, ctx.Err())
+}
+
+// A stopping node writes the items that remain unsaved to its spill file.
+func TestCommitThatCloseInterruptsSavesNothing(t *testing.T) {
+	for _, class := range []error{nil, store.ErrUnavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			o := options(nil)
+			o.Store = hungStore{class}
+			c, a := New(o), newItem()
+			c.Enqueue(a)
+			go c.Run()
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if err := c.Close(ctx); err == nil || a.saves != 0 {
+				t.Errorf("got %v and %d saves, want an error and none", err, a.saves)
+			}
+		})
+	}
+}
