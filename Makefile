@@ -281,7 +281,7 @@ postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
 	@$(RELEASE) ./internal/testutil/released -run '^TestCompat$$' -v
 
-mutation: ## plant bugs in the sources, and require the simulations to catch each
+mutation: ## plant bugs in the sources, and require the simulations and the write path's tests to catch each
 	@$(RELEASE) ./test/mutation
 
 endure-short: ## run the demo under load for a minute

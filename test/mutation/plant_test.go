@@ -16,15 +16,20 @@ import (
 	"cartd/internal/testutil/overlay"
 )
 
-// plantAll returns the sources with every bug planted. The variable PLANTED selects the active one, so one build serves all.
+// plantAll returns the sources with the bugs of every simulation planted.
 func plantAll(t *testing.T) *overlay.Overlay {
-	o := overlay.New(t)
-	insertions := map[string][]insertion{}
-	var constants []string
 	var all []bug
 	for _, s := range simulations {
 		all = append(all, s.bugs...)
 	}
+	return plant(t, all)
+}
+
+// plant returns the sources with bugs planted. The variable PLANTED selects the active one, so one build serves all.
+func plant(t *testing.T, all []bug) *overlay.Overlay {
+	o := overlay.New(t)
+	insertions := map[string][]insertion{}
+	var constants []string
 	for _, b := range all {
 		path, source := b.find(t)
 		file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
