@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -86,6 +87,33 @@ func TestFirstLogin(t *testing.T) {
 		err := open(t, test.url, Options{Lazy: true}).Reachable()
 		if err == nil || errors.Is(err, ErrFirstLogin) != test.misconfigured || isUnreachable(err) != test.outage {
 			t.Errorf("%s: misconfigured: %v, outage: %v: %v", name, errors.Is(err, ErrFirstLogin), isUnreachable(err), err)
+		}
+	}
+}
+
+func TestFullPoolerCountsAsReached(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		code, message string
+		full          bool
+	}{
+		{"53300", "sorry, too many clients already", true},
+		{"08P01", "no more connections allowed (max_client_conn)", true},
+		{"08P01", "client connections exceeded (max_db_client_connections)", true},
+		{"08P01", "client connections exceeded (max_user_client_connections)", true},
+		{"XX000", "(EMAXCONNSESSION) max clients reached in session mode", true},
+		{"XX000", "Max client connections reached", true},
+		{"XX000", "Tenant or user not found", false},
+		{"08P01", "no such database: cartd", false},
+	} {
+		url := rejectingServer(t, nil, &pgproto3.ErrorResponse{Severity: "FATAL", Code: test.code, Message: test.message})
+		s := open(t, url, Options{Lazy: true, ConnectTimeout: time.Minute})
+
+		if s.WasReached() != test.full {
+			t.Errorf("%s: reached is %t, want %t", test.message, s.WasReached(), test.full)
+		}
+		if test.full && errors.Is(s.Reachable(), ErrFirstLogin) {
+			t.Errorf("%s: counts as a wrong setting", test.message)
 		}
 	}
 }

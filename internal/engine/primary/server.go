@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,20 +36,31 @@ func (s server) used() bool { return s.written == s.timeline }
 // tooManyConnections is the SQLSTATE of a server that has no free connections.
 const tooManyConnections = "53300"
 
-// full reports whether the server runs, but has no free connections. A full PgBouncer does not show that, because it refuses
+// full reports whether the server runs, but has no free connections. A full pooler does not show that, because it refuses
 // a client before it looks for its server.
 func (s server) full() bool {
 	e, ok := errors.AsType[*pgconn.PgError](s.err)
 	return ok && e.Code == tooManyConnections
 }
 
-// IsFull reports whether a server or PgBouncer has refused a connection because it has too many.
+// fullPoolerMessages are parts of the errors of full poolers, in lower case. Their SQLSTATEs are not specific.
+var fullPoolerMessages = []string{
+	"no more connections allowed",    // PgBouncer
+	"client connections exceeded",    // PgBouncer's limit for a database or user
+	"max client connections reached", // Supavisor
+	"max clients reached",            // Supavisor in session mode
+}
+
+// IsFull reports whether a server or a pooler has refused a connection because it has too many.
 func IsFull(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return false
 	}
-	return e.Code == tooManyConnections || strings.Contains(e.Message, "no more connections allowed")
+
+	message := strings.ToLower(e.Message)
+	fullPooler := slices.ContainsFunc(fullPoolerMessages, func(part string) bool { return strings.Contains(message, part) })
+	return e.Code == tooManyConnections || fullPooler
 }
 
 const (
