@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -63,6 +65,71 @@ func TestSlowCancellationStillArrives(t *testing.T) {
 	t.Parallel()
 	behindFirewall(t, func(t *testing.T, server *pgtest.Server, firewall *pgtest.Firewall, s *Sidecar) {
 		abandonStatement(t, server, s, func() { firewall.DelayNew(4 * drainLimit) })
+		awaitSleepers(t, server, 0, "the statement keeps running")
+	})
+}
+
+// uncancelable behaves like a commit that waits for a stalled disk.
+const uncancelable = `DO $$ BEGIN LOOP
+	BEGIN PERFORM pg_sleep(600); EXCEPTION WHEN query_canceled THEN END;
+	END LOOP; END $$`
+
+func TestStalledSessionsPileUpSlowly(t *testing.T) {
+	t.Parallel()
+	const poolSize, rounds = 8, 4
+	server := pgtest.Start(t)
+	overTCP := pgtest.NewFirewall(t, server.URL).URL
+	s := openSidecar(t, fmt.Sprint(overTCP, "&pool_max_conns=", poolSize), Options{})
+
+	began := time.Now()
+	for range rounds {
+		ctx, cancel := context.WithTimeout(background, time.Second)
+		var callers sync.WaitGroup
+		for range poolSize {
+			callers.Go(func() { _ = s.Read(ctx, func(b *pgx.Batch) { b.Queue(uncancelable) }) })
+		}
+		callers.Wait()
+		cancel()
+	}
+
+	sessions, err := pgtest.Count(server.URL, "pg_stat_activity WHERE wait_event = 'PgSleep'")
+	periods := 1 + int(time.Since(began)/driverDrain)
+	if limit := periods * (poolSize + maxShortDrains); sessions == 0 || sessions > limit || err != nil {
+		t.Errorf("got %d stalled sessions and error %v, want 1 to %d", sessions, err, limit)
+	}
+}
+
+func TestShortDrainsAreAvailableAgainLater(t *testing.T) {
+	d := newDrainer()
+	now := time.Now()
+	for range 3 {
+		for range maxShortDrains {
+			if !d.allowShortDrain(now) {
+				t.Fatal("a connection within the limit keeps its place")
+			}
+		}
+
+		now = now.Add(driverDrain)
+		if d.allowShortDrain(now.Add(-time.Millisecond)) {
+			t.Fatal("a connection above the limit frees its place")
+		}
+	}
+}
+
+func TestCloseDoesNotWaitForDeadConnections(t *testing.T) {
+	t.Parallel()
+	behindFirewall(t, func(t *testing.T, server *pgtest.Server, firewall *pgtest.Firewall, s *Sidecar) {
+		for range maxShortDrains {
+			s.pool.drainer.allowShortDrain(time.Now())
+		}
+		abandonStatement(t, server, s, firewall.Forget)
+
+		ctx, cancel := context.WithTimeout(background, 12*time.Second) // the driver alone would wait 15 s
+		defer cancel()
+		s.Close()
+		if ctx.Err() != nil {
+			t.Error("Close waited for the driver's timeout")
+		}
 		awaitSleepers(t, server, 0, "the statement keeps running")
 	})
 }

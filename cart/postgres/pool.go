@@ -21,6 +21,7 @@ import (
 type pool struct {
 	*pgxpool.Pool
 	source         *source
+	drainer        *drainer
 	primary        bool // standbys are rejected
 	settings       settings
 	configuredMode pgx.QueryExecMode // from the URL, or the driver's default
@@ -52,6 +53,7 @@ func newSizedPool(
 	setDefault(c.RuntimeParams, "application_name", "cartd")
 	p := &pool{
 		source:         src,
+		drainer:        newDrainer(),
 		primary:        opts.chooseServer(c, use),
 		settings:       opts.settings(c, opts.StatementTimeout),
 		configuredMode: c.DefaultQueryExecMode,
@@ -92,13 +94,19 @@ func newSizedPool(
 		return check(ctx, c)
 	}
 	config.PrepareConn = src.keepConn
-	config.BeforeClose = limitDrain
+	config.BeforeClose = p.drainer.drain
 	var err error
 	p.Pool, err = pgxpool.NewWithConfig(context.Background(), config) // does not connect yet
 	if err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// Close closes all connections, and waits for those that are in use.
+func (p *pool) Close() {
+	p.drainer.stop()
+	p.Pool.Close()
 }
 
 // mode returns the query execution mode. Behind a pooler, it avoids named prepared statements.
