@@ -14,6 +14,10 @@ const (
 	erasedIDs   = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
 	// allErasedIDs also yields the checkouts that were erased by their own ids.
 	allErasedIDs = erasedIDs + " UNION " + erasedAmong
+
+	// isEndedWatch hides its IS NULL from PostgreSQL. Without statistics, the planner takes that for selective, and reads
+	// all watches.
+	isEndedWatch = "CASE WHEN due_at IS NULL THEN TRUE ELSE FALSE END"
 )
 
 // unsoldPolicy says what an erasure does with the uncompleted checkouts of guests.
@@ -35,7 +39,7 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 		"UPDATE cartd_ledger_payments SET failed = started, reference = '' WHERE checkout IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_attempts WHERE checkout IN ("+unsold+")",
 		// A live watch keeps its reference, so that a late payment is refunded.
-		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND due_at IS NULL",
+		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND "+isEndedWatch,
 		updateWatch+"erased = TRUE WHERE checkout IN ("+unsold+")",
 		updateWatch+"fields_hash = '' WHERE fields_hash <> '' AND checkout IN ("+allErasedIDs+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",

@@ -120,6 +120,14 @@ func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool
 	var t Transaction
 	t.add(args, lockCheckouts, "DELETE FROM cartd_ledger_checkouts WHERE id IN @ids", "DELETE FROM cartd_ledger_offers WHERE id IN @ids",
 		"DELETE FROM cartd_ledger_outbox WHERE subject IN @ids", deleteUncleared)
+
+	// The other tables wait for the last batch of checkouts. A search for rows whose checkout is gone would otherwise read
+	// the whole backlog in each batch.
+	if len(old) >= limit {
+		err := l.db.Run(ctx, t)
+		return err == nil, err
+	}
+
 	for _, p := range purges {
 		t.add(args, fmt.Sprintf(`WITH aged AS (SELECT %[2]s FROM %[1]s WHERE %[3]s LIMIT @limit FOR UPDATE SKIP LOCKED)
 			DELETE FROM %[1]s WHERE (%[2]s) IN (SELECT %[2]s FROM aged) RETURNING 1`, p.table, p.key, p.old))
