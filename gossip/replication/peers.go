@@ -164,7 +164,9 @@ func (c *Core) SetBridges(bridge bool, remoteBridges []Member) {
 	defer c.mu.Unlock()
 	c.bridge = bridge
 	for _, m := range remoteBridges {
-		c.ensurePeerLocked(m).info = m
+		p := c.ensurePeerLocked(m)
+		p.info = m
+		c.noteBridgeWireLocked(p)
 	}
 	noteMembers(c.remoteBridges, remoteBridges, c.o.Now())
 }

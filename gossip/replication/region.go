@@ -42,6 +42,8 @@ type region struct {
 	past      Counters  // sum of the counters of its former processes
 	holders   int       // number of its processes that can hold a change
 
+	lowestBridgeWire uint64 // the lowest wire version that gossip has shown for any of its bridges; 0 if none
+
 	traffic Crossings
 }
 

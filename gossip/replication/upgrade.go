@@ -32,7 +32,8 @@ func (c *Core) localWireLocked() uint64 {
 }
 
 // regionWireLocked returns the highest wire version that all members of r support. It uses the advertised version if
-// there is one, or else the lowest version of r's bridges, or else the recalled record. The result is at least MinWire.
+// there is one, or else the lowest version of r's bridges, or else the recalled record, or else the lowest version of
+// its former bridges. The result is at least MinWire.
 func (c *Core) regionWireLocked(r *region) uint64 {
 	wire := r.wire
 	for _, p := range c.remoteBridges {
@@ -41,9 +42,17 @@ func (c *Core) regionWireLocked(r *region) uint64 {
 		}
 	}
 	if wire == 0 {
-		wire = c.recalledRecordLocked(r).Wire
+		wire = cmp.Or(c.recalledRecordLocked(r).Wire, r.lowestBridgeWire)
 	}
 	return max(wire, MinWire)
+}
+
+// noteBridgeWireLocked remembers the wire version of a remote bridge. Otherwise a region that stops before its first link
+// would count as MinWire once its bridges are dropped, which disables checkout.
+func (c *Core) noteBridgeWireLocked(bridge *peer) {
+	if r := c.regionLocked(regionHash(bridge.info.Region)); r != nil {
+		r.lowestBridgeWire = min(cmp.Or(r.lowestBridgeWire, MaxWire), bridge.maxWire())
+	}
 }
 
 // outdatedLocked returns the peers whose highest wire version is lower than this node's.
