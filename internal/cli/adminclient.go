@@ -192,6 +192,18 @@ func withPeers(ctx context.Context, readings []status.Reading) []status.Reading 
 		}
 	}
 	fetches.Wait()
+
+	for _, peer := range slices.Clone(found) {
+		if peer.Err != nil {
+			continue
+		}
+		for _, m := range linkedNonMembers(peer.Status) {
+			if r := add(m.Name); r != nil {
+				r.Err = fmt.Errorf("%s: cannot be reached from here, but has a link to %s", r.Address, peer.Address)
+			}
+		}
+	}
+
 	slices.SortFunc(found, func(a, b *status.Reading) int { return cmp.Compare(a.Address, b.Address) })
 	for _, r := range found {
 		readings = append(readings, *r)
@@ -199,7 +211,7 @@ func withPeers(ctx context.Context, readings []status.Reading) []status.Reading 
 	return readings
 }
 
-// linkedFirst returns the members that a node knows, starting with those that it has a link to. After a quick restart,
+// linkedFirst returns the peers that a node knows, starting with those that it has a link to. After a quick restart,
 // an address has two members for a few seconds, and only the linked one is alive.
 func linkedFirst(doc *status.Document) []status.Member {
 	var linked, others []status.Member
@@ -210,7 +222,20 @@ func linkedFirst(doc *status.Document) []status.Member {
 			others = append(others, m)
 		}
 	}
-	return append(linked, others...)
+	return slices.Concat(linked, linkedNonMembers(doc), others)
+}
+
+// linkedNonMembers returns the peers that gossip has dropped, but that keep serving over a link, as after a change of their
+// address.
+func linkedNonMembers(doc *status.Document) (peers []status.Member) {
+	for _, l := range doc.Links {
+		serves := l.Up && !l.Draining
+		isMember := slices.ContainsFunc(doc.Members, func(m status.Member) bool { return m.StartID == l.StartID })
+		if serves && !isMember {
+			peers = append(peers, status.Member{Name: l.Peer, StartID: l.StartID, GossipAddress: status.ShortName(l.Peer)})
+		}
+	}
+	return peers
 }
 
 // fetchPeerStatus reads the status of m through the admin listener at via. Older releases cannot relay a status, so for

@@ -53,6 +53,45 @@ func TestStatusOfAllReportsEachProblem(t *testing.T) {
 	}
 }
 
+// A node whose address has changed is no longer a member, but keeps serving over the links that it dials.
+func TestStatusOfAllIncludesLinkedNonMembers(t *testing.T) {
+	self := status.Member{Name: "127.0.0.1:1/a", StartID: "a"}
+	peer := status.Member{Name: "127.0.0.1:2/b", StartID: "b"}
+	moved := status.Member{Name: "127.0.0.1:3/c", StartID: "c"}
+	linked := []status.Link{{Peer: moved.Name, StartID: "c", Up: true}}
+	stopping := []status.Link{{Peer: moved.Name, StartID: "c", Up: true, Draining: true}}
+
+	for name, test := range map[string]struct {
+		ownLinks, peerLinks []status.Link
+		documents           int
+		stderr              string
+	}{
+		"linked with both": {ownLinks: linked, peerLinks: linked, documents: 3},
+		"stopping":         {ownLinks: stopping, peerLinks: stopping, documents: 2},
+		"linked only with the peer": {
+			peerLinks: linked, documents: 2,
+			stderr: "cartd: 127.0.0.1:3: cannot be reached from here, but has a link to 127.0.0.1:2\n",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			docs := map[string]*status.Document{
+				statusPath:        {Node: &self, Members: []status.Member{peer}, Links: test.ownLinks},
+				statusPath + "/b": {Node: &peer, Members: []status.Member{self}, Links: test.peerLinks},
+				statusPath + "/c": {Node: &moved},
+			}
+			admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				_ = json.NewEncoder(w).Encode(docs[r.URL.Path])
+			}))
+			defer admin.Close()
+
+			_, stdout, stderr := cartd(t, "status", "--all", "--json", "--admin", admin.Listener.Addr().String())
+			if strings.Count(stdout, "\n") != test.documents || stderr != test.stderr {
+				t.Errorf("want %d documents and the error %q, got:\n%s%s", test.documents, test.stderr, stdout, stderr)
+			}
+		})
+	}
+}
+
 func TestAdminFollowsAdminListen(t *testing.T) {
 	address := fakeAdmin(t, new(status.Document))
 	port := strings.TrimPrefix(address, "127.0.0.1")
