@@ -129,8 +129,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two PostgreSQL servers accept writes: stop {{ $labels.server }}"
-          description: "{{ $labels.instance }} uses {{ $labels.in_use }}. If that server fails, nodes may move to {{ $labels.server }}, which lacks the latest carts and sales."
+          summary: "Two PostgreSQL servers accept writes: {{ $labels.in_use }} and {{ $labels.server }}"
+          description: "{{ $labels.instance }} uses {{ $labels.in_use }}, but either server may have the latest sales. Run cartd status before you stop one."
           runbook_url: docs/operations.md#two-database-servers-accept-writes
 
       - alert: CartdDatabaseEmptied

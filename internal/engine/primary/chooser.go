@@ -153,7 +153,11 @@ func (c *Chooser) concludeLocked(e election) {
 
 	rivals := e.rivals()
 	for _, r := range rivals {
-		if !slices.Contains(c.rivals, r) {
+		switch {
+		case slices.Contains(c.rivals, r): // already logged
+		case r.Unused:
+			c.log.Warn("two database servers accept writes; find out which has the latest sales", "promoted", r.Host, "in_use", r.InUse)
+		default:
 			c.log.Warn("two database servers accept writes; stop the one that is not in use", "stop", r.Host, "in_use", r.InUse)
 		}
 	}

@@ -140,7 +140,7 @@ func trueFirst(a, b bool) int {
 type Rival struct {
 	Host  string
 	InUse string // the host that the process uses instead
-	// Unused means that no node has written to it since its promotion. Otherwise it may have writes that InUse lacks.
+	// Unused means that it has no record of use since its promotion. Nodes whose URL has one host may still write to it.
 	Unused bool
 }
 

@@ -4,15 +4,16 @@ package status
 type SecondPrimary struct {
 	Server string `json:"server"`
 	InUse  string `json:"in_use"`
-	Unused bool   `json:"unused"` // no node has written to it since its promotion
+	Unused bool   `json:"unused"` // it has no record of use since its promotion
 }
 
 func (all *findings) secondPrimaries(doc *Document) {
 	for _, p := range doc.SecondPrimaries {
-		kind := "an old primary"
-		if p.Unused {
-			kind = "a promoted standby that no node has used"
+		if p.Unused { // it may be a copy for a drill, or the live ledger of nodes whose URL has one host name
+			all.add(AtRisk, "primaries", "two database servers accept writes; find out which has the latest sales: "+
+				"%s is in use here, and %s was promoted", p.InUse, p.Server)
+			continue
 		}
-		all.add(AtRisk, "primaries", "two database servers accept writes; keep %s, and stop %s, which is %s", p.InUse, p.Server, kind)
+		all.add(AtRisk, "primaries", "two database servers accept writes; keep %s, and stop %s, which is an old primary", p.InUse, p.Server)
 	}
 }
