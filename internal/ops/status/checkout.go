@@ -1,9 +1,6 @@
 package status
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
 // Checkout is the status of a node's checkouts and its ledger.
 type Checkout struct {
@@ -65,11 +62,6 @@ func (c *Checkout) Unserved() string {
 	return "not all nodes and regions have reported their ledger yet"
 }
 
-// hasUnreachableRegion reports whether any remote region that has not been forgotten is unreachable.
-func (doc *Document) hasUnreachableRegion() bool {
-	return len(doc.RecalledRegions) > 0 || slices.ContainsFunc(doc.Regions, func(r Region) bool { return !r.Reachable })
-}
-
 func (all *findings) checkout(doc *Document) {
 	c := doc.Checkout
 	if c == nil {
@@ -82,8 +74,6 @@ func (all *findings) checkout(doc *Document) {
 		all.add(AtRisk, "ledger", "cannot be opened, so checkout is unavailable: %s; repair or restore the file, then restart", c.LastError)
 	case c.Refusal != "":
 		all.add(AtRisk, "ledger", "checkout is unavailable: %s", c.Refusal)
-	case c.LastError == "" && c.Uncompared && doc.hasUnreachableRegion():
-		all.add(AtRisk, "ledger", "checkout is unavailable until all regions have reported their ledger; reconnect them, or forget a region that is permanently lost")
 	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable():
 		// An outage of a shared database is reported by the store's finding.
 	default:

@@ -72,6 +72,8 @@ func Judge(doc *Document) []Finding {
 		all.memory(doc)
 		all.backlog(doc)
 	}
+	all.blockingRegions(doc) // these two precede their causes, which can fill the screen
+	all.awaitedLedgers(doc)
 	all.links(doc)
 	all.slots(doc)
 	all.zones(doc)
