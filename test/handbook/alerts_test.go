@@ -99,3 +99,17 @@ func headings(text string) map[string]string {
 	}
 	return anchors
 }
+
+// The metric does not say which server has the latest sales.
+func TestTwoPrimariesAlertNamesNoServerToStop(t *testing.T) {
+	for _, a := range readAlerts(t) {
+		if a.Alert != "CartdTwoPrimaries" {
+			continue
+		}
+
+		text := a.Annotations.Summary + " " + a.Annotations.Description
+		if strings.Contains(text, "stop {{") || !strings.Contains(text, "cartd status") {
+			t.Errorf("got %q, want a reference to cartd status, and no server to stop", text)
+		}
+	}
+}

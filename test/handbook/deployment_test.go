@@ -25,6 +25,7 @@ func TestHandbookDeployment(t *testing.T) {
 	followPage(t, readPage(t, "deployment.md", "platforms.md", "regions.md", "reference/deployment.md"),
 		handbook.Scenario{Name: "settings", Run: checkSettings},
 		handbook.Scenario{Name: "platform", Run: checkPlatformSettings},
+		handbook.Scenario{Name: "add a region", Sections: []string{"Add a region"}, Run: addRegion},
 		handbook.Scenario{Name: "one node", Sections: []string{"A bare node"}, Run: deployOneNode})
 }
 
@@ -60,7 +61,7 @@ func TestClusterTakesTenCommands(t *testing.T) {
 // them.
 func checkSettings(_ *testing.T, o *handbook.Operator) {
 	o.Start("umask 077; cartd keygen > cluster.keys; cartd keygen > customer.key").Succeeds()
-	for _, section := range []string{"The settings of a cluster", "Add a region"} {
+	for _, section := range []string{"The settings of a cluster", "Add a region", "A second interface"} {
 		for setting := range strings.FieldsSeq(o.Section(section).Block("CARTD_")) {
 			name, value, _ := strings.Cut(setting, "=")
 			o.Set(name, strings.TrimPrefix(value, "/etc/cartd/"))

@@ -15,6 +15,7 @@ type failedOverSite struct {
 	*harness.Site
 	promoted *pgtest.Server
 	oldURL   string
+	newURL   string
 }
 
 func (in *incident) failOverAndBoot() failedOverSite {
@@ -23,6 +24,7 @@ func (in *incident) failOverAndBoot() failedOverSite {
 	s.Administer("ALTER ROLE cartd REPLICATION")
 	address := harness.NewHost()
 	s.promoted = s.Server.StandbyWith(in.t, pgtest.Options{Address: address})
+	s.newURL = "postgres://cartd:secret@" + address + "/cartd"
 	s.URL = strings.TrimSuffix(s.URL, "/cartd") + "," + address + "/cartd"
 	in.start(s.Site)
 
@@ -40,6 +42,10 @@ func oldPrimaryReturns(in *incident) {
 	in.awaitFiring("CartdTwoPrimaries")
 	in.shoppers.Served()
 
+	s.Machines[0].SellAll(s.Machines[0].Create(1))
+	in.wantLatestSales(s.oldURL, 0)
+	in.wantLatestSales(s.newURL, 1)
+
 	stray := harness.StartOn(in.t, "--database-url", s.oldURL)
 	cart := stray.Create(1)
 	stray.Terminate()
@@ -48,11 +54,24 @@ func oldPrimaryReturns(in *incident) {
 	in.Inline("cartd restore …").Succeeds()
 	in.awaitResponse(s.Machines[0].Process, cart, http.StatusOK, "")
 
+	in.disableServer(s.Server)
+}
+
+// wantLatestSales checks how many sales the runbook's query lists for a server.
+func (in *incident) wantLatestSales(url string, want int) {
+	in.t.Helper()
+	in.o.Set("SERVERS", url)
+	if output := in.Run("$SERVERS"); !strings.Contains(output, fmt.Sprintf("(%d row", want)) {
+		in.t.Errorf("want %d sales, got:\n%s", want, output)
+	}
+}
+
+func (in *incident) disableServer(server *pgtest.Server) {
 	in.o.StandIn("systemctl", func(args ...string) error {
 		if !slices.Equal(args, []string{"disable", "--now", "postgresql"}) {
 			return fmt.Errorf("unknown command %q", args)
 		}
-		s.Server.Stop(in.t)
+		server.Stop(in.t)
 		return nil
 	})
 	in.Inline("systemctl disable --now postgresql").Succeeds()

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync"
@@ -20,6 +21,7 @@ type Route struct {
 	mu     sync.Mutex
 	open   context.Context // canceled when the route is cut
 	cancel context.CancelFunc
+	moved  string // set by Move
 }
 
 // routeChunk is the maximum number of bytes that a route forwards at a time.
@@ -51,6 +53,19 @@ func (r *Route) Mend() {
 	if r.open.Err() != nil {
 		r.open, r.cancel = context.WithCancel(r.t.Context())
 	}
+}
+
+// Move leads new TCP connections to another address, like a host name that is pointed elsewhere.
+func (r *Route) Move(to string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.moved = to
+}
+
+func (r *Route) destination(original string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return cmp.Or(r.moved, original)
 }
 
 func (r *Route) untilCut() context.Context {
@@ -96,7 +111,7 @@ func (r *Route) relay(near net.Conn, to string) {
 	defer near.Close()
 	ctx, cancel := context.WithCancel(r.untilCut())
 	defer cancel()
-	far, err := (&net.Dialer{Timeout: time.Minute}).DialContext(ctx, "tcp", to)
+	far, err := (&net.Dialer{Timeout: time.Minute}).DialContext(ctx, "tcp", r.destination(to))
 	if err != nil {
 		return
 	}
