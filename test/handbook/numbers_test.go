@@ -42,6 +42,7 @@ func figures(t *testing.T) []figure {
 		{"It joins within {15 s}", "gossip", "rejoinEvery"},
 		{"a write within {450 ms}", "cart/internal/flush", "GiveUpAfter"},
 		{"(or {2 s}", "cart/internal/flush", "GiveUpOnPeers"},
+		{"the server closes it, for up to {15 s}", "cart/postgres", "driverDrain"},
 		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
 		{"returns 503 after {2 s}", "cart/internal/source", "LoadWait"},
 		{"nodes retry {every second}", "cart/internal/commit", "MaxRetryDelay"},

@@ -85,10 +85,10 @@ CARTD_JOIN=%s
 # Keeps every write in two zones. Also set each node's CARTD_ZONE.
 #CARTD_DURABILITY=zones=2
 
-# Several regions.
+# Several regions. All have the same ledger URL, usually a copy of the first region's database URL.
 #CARTD_WAN_LISTEN=:7948
 #CARTD_JOIN_WAN=nodes.us.example:7948
-#CARTD_LEDGER_URL=postgres://cartd:PASSWORD@ledger.internal/cartd?sslmode=verify-full
+#CARTD_LEDGER_URL=postgres://cartd:PASSWORD@db.internal/cartd?sslmode=verify-full
 
 `, nodeFile, p.Region, p.installed(clusterKeysFile), quote(strings.Join(seeds, ",")))
 	}
