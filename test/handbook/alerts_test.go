@@ -111,5 +111,7 @@ func TestTwoPrimariesAlertNamesNoServerToStop(t *testing.T) {
 		if strings.Contains(text, "stop {{") || !strings.Contains(text, "cartd status") {
 			t.Errorf("got %q, want a reference to cartd status, and no server to stop", text)
 		}
+		return
 	}
+	t.Error("the alert is missing")
 }

@@ -117,7 +117,7 @@ func urlsSurviveFailover(form urlForm) func(*incident) {
 
 func mixedURLsReturnToOldPrimary(in *incident) {
 	r := in.cutPowerAndReturn(serverList, movableName)
-	in.awaitStatus("two database servers accept writes", "find out which has the latest sales")
+	in.awaitStatus("two database servers accept writes", "find out which has the latest real sales")
 	in.awaitFiring("CartdTwoPrimaries")
 	if text := in.status() + r.Machines[0].Output(); strings.Contains(text, "and stop ") || strings.Contains(text, "stop the one") {
 		in.t.Errorf("status or the log names a server to stop:\n%s", text)

@@ -156,7 +156,7 @@ func (c *Chooser) concludeLocked(e election) {
 		switch {
 		case slices.Contains(c.rivals, r): // already logged
 		case r.Unused:
-			c.log.Warn("two database servers accept writes; find out which has the latest sales", "promoted", r.Host, "in_use", r.InUse)
+			c.log.Warn("two database servers accept writes; find out which has the latest real sales", "promoted", r.Host, "in_use", r.InUse)
 		default:
 			c.log.Warn("two database servers accept writes; stop the one that is not in use", "stop", r.Host, "in_use", r.InUse)
 		}

@@ -7,6 +7,19 @@ import (
 
 const forgetCommand = "cartd regions forget"
 
+// forgetAdvice says how to forget one of the regions. If its ledger may be another one, forgetting alone would let this node sell
+// the same units again.
+func (doc *Document) forgetAdvice(regions ...string) string {
+	advice := "run " + forgetCommand + " " + nameOrPlaceholder(regions)
+
+	c := doc.Checkout
+	ledgersMayDiffer := c != nil && (c.Uncompared || c.Refusal != "")
+	if ledgersMayDiffer {
+		return "make sure that this node's ledger has all that region's sales, then " + advice
+	}
+	return advice
+}
+
 // absentRegions returns the names of the remote regions that are unreachable, and not forgotten.
 func (doc *Document) absentRegions() []string {
 	names := slices.Clone(doc.RecalledRegions)
@@ -45,12 +58,8 @@ func (all *findings) blockingRegions(doc *Document) {
 		if otherLedger || otherKey {
 			level = AtRisk
 		}
-		precaution := ""
-		if otherLedger {
-			precaution = "check which ledger is the shop's, then "
-		}
 		all.add(level, "blocked", "%s are blocked by the last known settings of %s; reconnect it, or correct the setting; "+
-			"if it is stopped for good, %srun %s %s", joinWithAnd(blocked), region, precaution, forgetCommand, region)
+			"if it is stopped for good, %s", joinWithAnd(blocked), region, doc.forgetAdvice(region))
 	}
 }
 
@@ -82,10 +91,11 @@ func (all *findings) awaitedLedgers(doc *Document) {
 	if len(peers) > 0 {
 		all.add(AtRisk, "ledger", "checkout is unavailable until all nodes of this region have reported their ledger; "+
 			"restore the connection to %s", joinWithAnd(peers))
+		return // an absent region may have reported long ago
 	}
 
-	for _, region := range doc.absentRegions() {
+	if absent := doc.absentRegions(); len(absent) > 0 {
 		all.add(AtRisk, "ledger", "checkout is unavailable until all regions have reported their ledger; "+
-			"reconnect %s; if it is stopped for good, run %s %s", region, forgetCommand, region)
+			"reconnect %s; if one is stopped for good, %s", joinWithAnd(absent), doc.forgetAdvice(absent...))
 	}
 }

@@ -31,7 +31,7 @@ func TestAbsentRegionBlocksRequests(t *testing.T) {
 	const (
 		region = "australia-southeast1"
 		advice = " blocked by the last known settings of " + region + "; reconnect it, or correct the setting; if it is stopped for good, "
-		check  = "check which ledger is the shop's, then "
+		check  = "make sure that this node's ledger has all that region's sales, then "
 		forget = "run cartd regions forget " + region
 	)
 	for want, block := range map[string]func(*Document, string){
@@ -43,7 +43,7 @@ func TestAbsentRegionBlocksRequests(t *testing.T) {
 			otherKeyIn(doc, region)
 			quoteURLIn(doc, region)
 		},
-		"reconnect " + region + "; if it is stopped for good, " + forget: func(doc *Document, _ string) {
+		"reconnect " + region + "; if one is stopped for good, " + check + forget: func(doc *Document, _ string) {
 			doc.Checkout = &Checkout{Uncompared: true}
 		},
 	} {
@@ -58,8 +58,14 @@ func TestAbsentRegionBlocksRequests(t *testing.T) {
 
 		for _, doc := range []*Document{running, restarted} {
 			block(doc, region)
-			if got := unwrappedSummary(doc); !strings.Contains(got, want) {
+			got := unwrappedSummary(doc)
+			if !strings.Contains(got, want) {
 				t.Errorf("got %s\nwant %s", got, want)
+			}
+
+			lacksCheck := strings.Count(got, forget) > strings.Count(got, check)
+			if strings.Contains(want, check) && lacksCheck {
+				t.Errorf("another finding omits the check of the ledger: %s", got)
 			}
 		}
 	}
@@ -71,6 +77,11 @@ func TestOnlyABlockingRegionIsToBeForgotten(t *testing.T) {
 		"region is reachable":       func(doc *Document) { regions(doc); otherLedgerIn(doc, "us") },
 		"peer differs":              func(doc *Document) { cutOff(regions(doc)); otherKeyIn(doc, "eu") },
 		"similar name":              func(doc *Document) { cutOff(regions(doc)); quoteURLIn(doc, "us-west") },
+		"a peer is awaited": func(doc *Document) {
+			cutOff(regions(doc))
+			doc.Links[0].Up = false
+			doc.Checkout = &Checkout{Uncompared: true}
+		},
 		"ledger is down": func(doc *Document) {
 			cutOff(regions(doc))
 			doc.Checkout = &Checkout{Uncompared: true, LastError: "EOF"}
@@ -84,7 +95,7 @@ func TestOnlyABlockingRegionIsToBeForgotten(t *testing.T) {
 	}
 }
 
-func TestRecalledEndpointAllowsRollingRestart(t *testing.T) {
+func TestRecalledEndpointAddsOnlyANote(t *testing.T) {
 	doc := healthy()
 	doc.RecalledRegions = []string{"us"}
 	doc.Wire = replication.MaxWire

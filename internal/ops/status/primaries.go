@@ -10,7 +10,7 @@ type SecondPrimary struct {
 func (all *findings) secondPrimaries(doc *Document) {
 	for _, p := range doc.SecondPrimaries {
 		if p.Unused { // it may be a copy for a drill, or the live ledger of nodes whose URL has one host name
-			all.add(AtRisk, "primaries", "two database servers accept writes; find out which has the latest sales: "+
+			all.add(AtRisk, "primaries", "two database servers accept writes; find out which has the latest real sales: "+
 				"%s is in use here, and %s was promoted", p.InUse, p.Server)
 			continue
 		}

@@ -391,7 +391,7 @@ func (all *findings) upgrade(doc *Document) {
 	if len(doc.Outdated) > 0 {
 		all.add(OK, "upgrade", "new features are disabled until these are upgraded: %s", strings.Join(doc.Outdated, ", "))
 	}
-	remedy := "if one is permanently lost, run cartd regions forget " + nameOrPlaceholder(doc.RecalledRegions)
+	remedy := "if one is permanently lost, " + doc.forgetAdvice(doc.RecalledRegions...)
 	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
 	case doc.AwaitsRegions:
 		all.add(AtRisk, "waiting", "unknown carts get 503, and customers and checkout are disabled until a remote region is reached or found in the %s; "+
@@ -488,7 +488,7 @@ func (all *findings) durability(doc *Document) {
 	case reached < d.Regions && doc.Ready: // a starting node has no routes yet
 		remedy := "connect another region, or restart with a lower --durability"
 		if len(lost) > 0 {
-			remedy = fmt.Sprintf("if %s is permanently lost, run cartd regions forget %s", strings.Join(lost, " or "), nameOrPlaceholder(lost))
+			remedy = fmt.Sprintf("if %s is permanently lost, %s", strings.Join(lost, " or "), doc.forgetAdvice(lost...))
 		}
 		all.add(Failing, "durability", "--durability %s needs %d regions, and this node reaches %d; %s", d.Configured, d.Regions, reached, remedy)
 	case d.Effective != d.Configured: // the operator chose this, so it must not block a rolling restart
