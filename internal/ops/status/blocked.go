@@ -5,17 +5,23 @@ import (
 	"strings"
 )
 
-const forgetCommand = "cartd regions forget"
+const (
+	forgetCommand = "cartd regions forget"
+	checkSales    = "make sure that this node's ledger has the sales of all regions"
+)
 
-// forgetAdvice says how to forget one of the regions. If its ledger may be another one, forgetting alone would let this node sell
-// the same units again.
+// forgetAdvice says how to forget one of the regions.
 func (doc *Document) forgetAdvice(regions ...string) string {
-	advice := "run " + forgetCommand + " " + nameOrPlaceholder(regions)
+	return doc.afterLedgerCheck("run " + forgetCommand + " " + nameOrPlaceholder(regions))
+}
 
+// afterLedgerCheck adds a precaution to advice that gives up another region, if their ledgers may differ. This node could
+// otherwise sell the same units again.
+func (doc *Document) afterLedgerCheck(advice string) string {
 	c := doc.Checkout
 	ledgersMayDiffer := c != nil && (c.Uncompared || c.Refusal != "")
 	if ledgersMayDiffer {
-		return "make sure that this node's ledger has all that region's sales, then " + advice
+		return checkSales + ", then " + advice
 	}
 	return advice
 }

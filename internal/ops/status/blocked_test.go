@@ -31,7 +31,7 @@ func TestAbsentRegionBlocksRequests(t *testing.T) {
 	const (
 		region = "australia-southeast1"
 		advice = " blocked by the last known settings of " + region + "; reconnect it, or correct the setting; if it is stopped for good, "
-		check  = "make sure that this node's ledger has all that region's sales, then "
+		check  = "make sure that this node's ledger has the sales of all regions, then "
 		forget = "run cartd regions forget " + region
 	)
 	for want, block := range map[string]func(*Document, string){
@@ -68,6 +68,17 @@ func TestAbsentRegionBlocksRequests(t *testing.T) {
 				t.Errorf("another finding omits the check of the ledger: %s", got)
 			}
 		}
+	}
+}
+
+func TestLedgerIsCheckedBeforeRunningAlone(t *testing.T) {
+	doc := healthy()
+	doc.AwaitsRegions = true
+	doc.Checkout = &Checkout{Uncompared: true}
+
+	const want = "if no other region will come back, " + checkSales + ", then restart without --join-wan"
+	if got := unwrappedSummary(doc); !strings.Contains(got, want) {
+		t.Errorf("got %s\nwant %s", got, want)
 	}
 }
 

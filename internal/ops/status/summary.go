@@ -134,7 +134,7 @@ func similar(a, b string) bool {
 }
 
 // lines formats the finding in at most two lines. If withEnd is set, a longer finding gets a third line with its end,
-// where a wrapped error has its cause. Advice to forget a region is never shortened, because it is unsafe without its
+// where a wrapped error has its cause. Advice to give up a region is never shortened, because it is unsafe without its
 // conditions. asked is the number of queried nodes.
 func (g group) lines(asked int, withEnd bool) []string {
 	where := ""
@@ -161,7 +161,7 @@ func (g group) lines(asked int, withEnd bool) []string {
 	switch {
 	case len(lines) <= 2, len(lines) == 3 && withEnd:
 		return lines
-	case strings.Contains(g.Says, forgetCommand):
+	case strings.Contains(g.Says, forgetCommand), strings.Contains(g.Says, checkSales):
 		return lines
 	case !withEnd:
 		return []string{lines[0], lines[1] + " …"}

@@ -188,7 +188,7 @@ func TestJudge(t *testing.T) {
 		{
 			"region has not reported its ledger", func(doc *Document) { doc.RecalledRegions, doc.Checkout = []string{"us"}, &Checkout{Uncompared: true} }, AtRisk,
 			"ledger: checkout is unavailable until all regions have reported their ledger; reconnect us; if one is stopped for good, " +
-				"make sure that this node's ledger has all that region's sales, then run cartd regions forget us",
+				"make sure that this node's ledger has the sales of all regions, then run cartd regions forget us",
 		},
 		{"the first region", func(doc *Document) { regions(doc); doc.Regions = nil }, OK, ""},
 		{"a region lags", func(doc *Document) { regions(doc).Lag = 8 }, AtRisk, "lag: changes from us arrive up to 8s late"},
