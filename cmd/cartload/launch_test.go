@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path"
 	"path/filepath"
@@ -14,22 +13,22 @@ import (
 // startOverseller serves a shop that has a limit of 2, but sells to everyone, and counts nothing. It loses
 // the responses to completions, so only a cancellation reveals a sale.
 func startOverseller(t *testing.T) string {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch path.Base(r.URL.Path) {
-		case "sales-limits":
-			fmt.Fprintf(w, `{"items":[{%s}]}`, map[string]string{"SHOE": `"limit":2`, "GONE": `"limit":2,"sold":2`}[r.FormValue("sku")])
-		case "complete":
-			w.WriteHeader(http.StatusBadGateway)
-		case "cancel":
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusConflict)
-			fmt.Fprint(w, `{"type":"/problems/checkout-closed"}`)
-		default:
-			fmt.Fprint(w, `{"id":"x","attempt":1}`)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return server.URL
+	return serve(t, http.HandlerFunc(oversell))
+}
+
+func oversell(w http.ResponseWriter, r *http.Request) {
+	switch path.Base(r.URL.Path) {
+	case "sales-limits":
+		fmt.Fprintf(w, `{"items":[{%s}]}`, map[string]string{"SHOE": `"limit":2`, "GONE": `"limit":2,"sold":2`}[r.FormValue("sku")])
+	case "complete":
+		w.WriteHeader(http.StatusBadGateway)
+	case "cancel":
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusConflict)
+		fmt.Fprint(w, `{"type":"/problems/checkout-closed"}`)
+	default:
+		fmt.Fprint(w, `{"id":"x","attempt":1}`)
+	}
 }
 
 func TestLaunchExitCodes(t *testing.T) {

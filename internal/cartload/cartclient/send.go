@@ -1,6 +1,7 @@
 package cartclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,12 @@ func NoRedirects(transport http.RoundTripper) *http.Client {
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+}
+
+// SetHeaders copies header to r. That includes Host, which net/http ignores in r.Header.
+func SetHeaders(r *http.Request, header http.Header) {
+	maps.Copy(r.Header, header)
+	r.Host = cmp.Or(header.Get("Host"), r.Host)
 }
 
 // Request is a request to the cart API. Headers with empty values are not sent.
@@ -105,7 +112,7 @@ func (c *Client) newRequest(ctx context.Context, baseURL string, req Request) (*
 		return nil, err
 	}
 	r.ContentLength = int64(len(req.Body))
-	maps.Copy(r.Header, c.Header)
+	SetHeaders(r, c.Header)
 	if req.Body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}

@@ -191,6 +191,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{options: o, began: time.Now(), api: newHTTPClient(o), carts: make([]*cart, o.Carts), followers: make(map[int]*follower)}
 	r.totals.Retries = make(map[string]int64)
 	r.balancer = NewBalancer(o.Nodes)
+	r.balancer.Host = o.Header.Get("Host")
 	r.balancer.every = cmp.Or(o.PollEvery, pollInterval)
 	r.running, r.end = context.WithCancel(ctx)
 	r.stopping, r.stop = context.WithCancel(r.running)

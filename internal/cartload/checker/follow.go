@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"cartd/internal/base/retry"
+	"cartd/internal/cartload/cartclient"
 )
 
 // maxSilence is how long a stream may be silent before it is reopened. A node sends a keep-alive comment every 15 s.
@@ -142,7 +142,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 	if err != nil {
 		return last
 	}
-	maps.Copy(q.Header, f.options.Header)
+	cartclient.SetHeaders(q, f.options.Header)
 	q.Header.Set("Cart-Token", c.token)
 	if last != "" {
 		q.Header.Set("Last-Event-ID", last)

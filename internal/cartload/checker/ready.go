@@ -20,6 +20,9 @@ const (
 // Balancer chooses nodes as a load balancer would. It uses the nodes that were ready at the last poll, and prefers the
 // requested region.
 type Balancer struct {
+	// Host is the Host header of the polls. If it is empty, each node's address is used. Set it before calling Poll.
+	Host string
+
 	nodes   []Node
 	regions [][]int       // node indexes per region, with regions in order of first appearance
 	ready   []atomic.Bool // indexed by node
@@ -44,7 +47,7 @@ func (b *Balancer) poll(ctx context.Context, client *http.Client, i int) {
 	ticker := time.NewTicker(b.every)
 	defer ticker.Stop()
 	for {
-		b.ready[i].Store(isReady(ctx, client, b.nodes[i]))
+		b.ready[i].Store(b.isReady(ctx, client, b.nodes[i]))
 		select {
 		case <-ctx.Done():
 			return
@@ -87,13 +90,15 @@ func (b *Balancer) draw(nodes []int, last int, random *rand.Rand) int {
 	return up[random.IntN(len(up))]
 }
 
-func isReady(ctx context.Context, client *http.Client, node Node) bool {
+func (b *Balancer) isReady(ctx context.Context, client *http.Client, node Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, node.API()+"/readyz", nil)
 	if err != nil {
 		return false
 	}
+	q.Host = b.Host
+
 	response, err := client.Do(q)
 	if err != nil {
 		return false

@@ -3,6 +3,7 @@ package driver
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -66,12 +67,24 @@ func NewClient(base *url.URL, timeout time.Duration) *Client {
 // Request is an HTTP request. Its strings are sent without escaping or validation.
 type Request struct {
 	Method, Path string
-	Header       []Field // in addition to Host and Content-Length
+	Header       []Field // in addition to Content-Length; a Host replaces the URL's
 	Body         string
 }
 
 // Field is one HTTP header.
 type Field struct{ Name, Value string }
+
+func (f Field) isHost() bool { return strings.EqualFold(f.Name, "Host") }
+
+// host returns the value of the first Host header, or "" if there is none.
+func (q Request) host() string {
+	for _, f := range q.Header {
+		if f.isHost() {
+			return f.Value
+		}
+	}
+	return ""
+}
 
 // Response is a complete HTTP response.
 type Response struct {
@@ -184,8 +197,11 @@ func (c *Client) read(response *http.Response) (a Response, err error) {
 // write serializes q into c.out.
 func (c *Client) write(q Request) {
 	b := append(append(append(append(c.out[:0], q.Method...), ' '), c.path...), q.Path...)
-	b = append(append(b, " HTTP/1.1\r\nHost: "...), c.host...)
+	b = append(append(b, " HTTP/1.1\r\nHost: "...), cmp.Or(q.host(), c.host)...)
 	for _, f := range q.Header {
+		if f.isHost() {
+			continue
+		}
 		b = append(append(append(append(b, "\r\n"...), f.Name...), ": "...), f.Value...)
 	}
 	if q.Body != "" || q.Method != http.MethodGet {
@@ -218,6 +234,7 @@ func (c *Client) exchangeHTTP2(q Request, deadline time.Time) (Response, error) 
 	if err != nil {
 		return Response{}, err
 	}
+	request.Host = cmp.Or(q.host(), request.Host)
 	for _, f := range q.Header {
 		request.Header.Add(f.Name, f.Value)
 	}

@@ -60,7 +60,7 @@ func (s Servers) Client(target string, timeout time.Duration) *driver.Client {
 // Transport returns a transport that keeps one idle connection per worker to each target.
 func (s Servers) Transport(workers int) *http.Transport {
 	t := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: s.Dial, TLSClientConfig: &tls.Config{RootCAs: s.Roots},
+		Proxy: keepTarget(http.ProxyFromEnvironment), DialContext: s.Dial, TLSClientConfig: &tls.Config{RootCAs: s.Roots},
 		MaxIdleConnsPerHost: workers,
 		DisableCompression:  true, // measure cartd, not compression
 	}
@@ -124,7 +124,9 @@ func (s Servers) probeHTTP2(target string) error {
 	}
 	c := s.Client(target, probeTimeout)
 	defer c.Close()
-	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
+
+	header := []driver.Field{{Name: "Host", Value: s.Header().Get("Host")}}
+	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz", Header: header}); err != nil {
 		return fmt.Errorf("%s does not respond over HTTP/2, which cartd supports only with TLS: use https://, or remove --http2 (%w)",
 			target, err)
 	}

@@ -46,7 +46,7 @@ func (b *browser) RoundTrip(r *http.Request) (*http.Response, error) {
 	origin := r.Header.Get("Origin")
 	if origin != "" && !cached {
 		header := http.Header{"Origin": {origin}, "Access-Control-Request-Method": {r.Method}}
-		preflight := &http.Request{Method: http.MethodOptions, URL: r.URL, Header: header}
+		preflight := &http.Request{Method: http.MethodOptions, URL: r.URL, Host: r.Host, Header: header}
 		// Only the preflight's cost matters. The request itself reports an unreachable server.
 		if response, err := b.transport.RoundTrip(preflight.WithContext(r.Context())); err == nil {
 			drain(response)
@@ -90,7 +90,7 @@ func (s *shopper) readStream(ctx context.Context) (opened bool) {
 	if err != nil {
 		return false
 	}
-	request.Header = s.servers.Header()                     // an API key exempts the generator's address from the limit on streams
+	cartclient.SetHeaders(request, s.servers.Header())      // an API key exempts the generator's address from the limit on streams
 	response, err := s.browser.transport.RoundTrip(request) // an EventSource sends no preflight
 	if err != nil {
 		return false

@@ -170,6 +170,7 @@ func (c *client) followReadiness(ctx context.Context) (stop func()) {
 		nodes = append(nodes, checker.Node{API: func() string { return target }})
 	}
 	balancer := checker.NewBalancer(nodes)
+	balancer.Host = c.api.Header.Get("Host")
 	c.ready = func(target string) bool { return balancer.Ready(slices.Index(c.targets, target)) }
 	ctx, cancel := context.WithCancel(ctx)
 	var polling sync.WaitGroup
