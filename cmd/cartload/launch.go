@@ -126,7 +126,7 @@ func (f *launchFlags) run(cmd *cobra.Command) error {
 	fmt.Fprintf(cmd.ErrOrStderr(), "launching %s: %d shoppers arrive within %v\n", f.SKU, f.Shoppers, f.Duration)
 	r, err := launch.Run(cmd.Context(), engine.Servers, f.Options)
 	if r != nil {
-		err = errors.Join(err, r.Print(cmd.OutOrStdout()), f.out.write(r))
+		err = errors.Join(err, f.out.saveAndPrint(r, cmd.OutOrStdout()))
 		if oversale := checkFailure(r.Broken()); oversale != nil {
 			return errors.Join(oversale, err)
 		}

@@ -1,7 +1,8 @@
 // Command cartload load-tests cartd and verifies that it keeps every write.
 //
-// This package holds only the command line: one file per command, flags*.go for shared flags, and help.go for their
-// groups. The packages in internal/cartload do the work; its doc.go gives an overview.
+// This package holds only the command line: one file per command, flags*.go for shared flags, help.go for their
+// groups, and output.go for result files. The packages in internal/cartload do the work; its doc.go gives
+// an overview.
 package main
 
 import (

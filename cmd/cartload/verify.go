@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -145,11 +144,9 @@ func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition,
 	if err != nil {
 		return &exit{exitFailed, err}
 	}
-	err = errors.Join(v.Print(stdout), f.out.write(v))
-	if f.historyFile != "" {
-		err = errors.Join(err, w.WriteHistory(f.historyFile))
-	}
-	if err != nil {
+
+	history := outputFile{f.historyFile, w.WriteHistory}
+	if err := f.out.saveAndPrint(v, stdout, history); err != nil {
 		return &exit{exitFailed, err}
 	}
 	r := result.Result{Verification: v}
