@@ -187,7 +187,7 @@ func (p *plan) run(ctx context.Context, stdout io.Writer) error {
 	if err != nil {
 		return &exit{exitFailed, err}
 	}
-	if p.rounds > 1 || len(sides) > 1 {
+	if p.hasRounds() {
 		results, err := p.runRounds(ctx, sides, files, stdout)
 		return p.finishRounds(results, errors.Join(err, files.Close()), stdout)
 	}
@@ -197,6 +197,9 @@ func (p *plan) run(ctx context.Context, stdout io.Writer) error {
 	}
 	return p.out.finish(r, err, stdout)
 }
+
+// hasRounds reports whether the load runs more than once.
+func (p *plan) hasRounds() bool { return p.rounds > 1 || len(p.sides) > 1 }
 
 // runOnce runs one load, including its warm-up and verification. The result is nil if the measured load never started.
 func (p *plan) runOnce(ctx context.Context, g *shop.Generator, files *meter.Logs) (r *result.Result, err error) {
@@ -218,9 +221,19 @@ func (p *plan) runOnce(ctx context.Context, g *shop.Generator, files *meter.Logs
 	}
 	g.Logs = files
 	r, err = g.Run(ctx, p.load)
-	if w != nil && err == nil {
+
+	keepsPartialResult := isInterrupt(err) && !p.hasRounds() // an unfinished round is discarded
+	switch {
+	case w == nil:
+	case err == nil:
 		r.Verification, err = w.Audit(ctx)
+	case keepsPartialResult:
+		auditing := auditContext(ctx, g.Stderr)
+		v, auditErr := w.Audit(auditing)
+		r.Verification = v
+		err = errors.Join(err, auditErr)
 	}
+
 	r.Setup["warm-up"], r.Setup["verify"] = p.warmUp.String(), strconv.FormatBool(p.verify)
 	r.Judge(p.conditions)
 	return r, err

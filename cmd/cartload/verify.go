@@ -42,6 +42,8 @@ the write appears in the cart's event stream at another target. That target is i
 Servers may be killed, restarted or partitioned during the run. A target that does not respond within --converge at the end is
 reported as unreachable, and fails the verification. The other targets are still compared with each other and with the history.
 
+Ctrl-C ends the writing early. The carts are still checked, and the exit code is 1 whatever the result. A second Ctrl-C quits.
+
 Exit codes: 0 every acknowledged write is present exactly once; 1 the verification did not finish; 2 usage error; 3 it found a
 violation, a target is unreachable at the end, or an --assert does not hold.`,
 		Example: `  cartload verify --duration 1m --target http://10.0.0.7:8080 --target http://10.0.0.8:8080 --follow-ready
@@ -140,16 +142,30 @@ func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition,
 	stop := progress.Show(w, stderr)
 	w.Await(ctx)
 	stop()
-	v, err := w.Audit(ctx)
+
+	auditing := auditContext(ctx, stderr)
+	v, err := w.Audit(auditing)
 	if err != nil {
 		return &exit{exitFailed, err}
+	}
+	stopped := context.Cause(ctx)
+	if stopped != nil {
+		v.Stopped = stopped.Error()
 	}
 
 	history := outputFile{f.historyFile, w.WriteHistory}
 	if err := f.out.saveAndPrint(v, stdout, history); err != nil {
 		return &exit{exitFailed, err}
 	}
+
 	r := result.Result{Verification: v}
 	r.Judge(conditions)
-	return checkFailure(r.Broken())
+	failure := checkFailure(r.Broken())
+	switch {
+	case stopped == nil:
+		return failure
+	case failure == nil:
+		return &exit{exitFailed, stopped}
+	}
+	return &exit{exitFailed, fmt.Errorf("%w; %w", stopped, failure)}
 }

@@ -11,6 +11,8 @@ import (
 
 // Verification is the result of comparing the clients' history with the carts.
 type Verification struct {
+	Stopped string `json:"stopped,omitempty"` // why cartload verify ended its writing early, if it did
+
 	Acknowledged int64            `json:"acknowledged"` // acknowledged writes
 	ByPeers      int64            `json:"by_peers"`     // writes acknowledged by peers instead of the database
 	Unknown      int64            `json:"unknown"`      // writes that got no acknowledgement but may have been applied
@@ -86,6 +88,9 @@ func (v *Verification) Broken() string {
 // Print writes the verification as text tables.
 func (v *Verification) Print(w io.Writer) error {
 	var b bytes.Buffer
+	if v.Stopped != "" {
+		fmt.Fprintf(&b, "stopped early: %s\n", v.Stopped)
+	}
 	v.write(&b)
 	_, err := b.WriteTo(w)
 	return err

@@ -40,11 +40,13 @@ type Verifier struct {
 	Lags *meter.Lags // nil if there is only one target
 
 	clients *checker.Run
+	abort   context.CancelCauseFunc // aborts the requests in flight
 	options Options
 	began   time.Time
 }
 
-// Start creates the carts and starts the clients. The caller must call Stop.
+// Start creates the carts and starts the clients. ctx applies only to this setup, so that an interrupted run can still
+// be audited. The caller must call Stop.
 func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, err error) {
 	t := at.Transport(v.Clients)
 	o := checker.Options{
@@ -62,15 +64,30 @@ func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, er
 		w.Lags = meter.NewLags(len(at.Regions))
 		o.Follow = &checker.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
 	}
-	w.clients, err = checker.Start(ctx, o)
+
+	running, abort := context.WithCancelCause(context.WithoutCancel(ctx))
+	w.abort = abort
+	detach := w.abortOn(ctx)
+	defer detach()
+
+	w.clients, err = checker.Start(running, o)
 	if err != nil {
+		abort(err)
 		return nil, endpoint.Advise(err)
 	}
 	return w, nil
 }
 
-// Stop stops the clients and waits for them. It may be called more than once.
-func (w *Verifier) Stop() { w.clients.Stop() }
+// abortOn aborts the clients if ctx ends before detach is called.
+func (w *Verifier) abortOn(ctx context.Context) (detach func() bool) {
+	return context.AfterFunc(ctx, func() { w.abort(context.Cause(ctx)) })
+}
+
+// Stop aborts the clients and waits for them. It may be called more than once.
+func (w *Verifier) Stop() {
+	w.abort(nil)
+	w.clients.Stop()
+}
 
 // Await blocks until the configured duration or number of writes is reached, or ctx ends.
 func (w *Verifier) Await(ctx context.Context) {
@@ -112,8 +129,12 @@ func (w *Verifier) Details() []string {
 	return []string{"  " + w.Lags.Text()}
 }
 
-// Audit stops the clients and compares the carts on all targets with the history.
+// Audit lets the clients finish their current operations, and compares the carts on all targets with the history. If
+// ctx ends, it aborts them and returns no result.
 func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
+	detach := w.abortOn(ctx)
+	defer detach()
+
 	w.clients.Finish()
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
