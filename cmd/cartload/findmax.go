@@ -40,7 +40,8 @@ until the gap is below --precision. A rate fails only if it fails twice in a row
 have disturbed one run. The final rate must pass --confirm more times. Each rate gets a warm-up of one fifth of --duration.
 
 The load is the same as in cartload run. The generator may reach its limit before the servers do; cartload calibrate measures
-that limit.
+that limit. The rate also cannot exceed --connections divided by the response time. A line on stderr says if that may have
+limited the result.
 
 Exit codes: 0 a rate was found; 1 the search did not finish; 2 usage error; 3 the conditions do not hold at any rate.`,
 		Example: `  cartload find-max --slo 'p99<20ms,err<0.1%' --from 1k`,
@@ -145,9 +146,16 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 	if err := f.out.write(search); err != nil {
 		return &exit{exitFailed, err}
 	}
+
+	if search.Rate > 0 {
+		fmt.Fprintf(stdout, "\n%s holds up to %s requests per second.\n", f.slo, display.Thousands(int64(search.Rate)))
+	}
+	if hint := search.connectionsHint(); hint != "" {
+		fmt.Fprintln(e.Stderr, "cartload: "+hint) // the result stays the last line of stdout
+	}
+
 	if search.Rate == 0 {
 		return &exit{exitWrong, fmt.Errorf("%s does not hold at any rate", f.slo)}
 	}
-	fmt.Fprintf(stdout, "\n%s holds up to %s requests per second.\n", f.slo, display.Thousands(int64(search.Rate)))
 	return nil
 }

@@ -53,7 +53,8 @@ are included too. The result also shows the latency from the time of sending, th
 generator's own delay. A request that gets no free connection within --timeout is dropped and counts as failed.
 
 With --closed the load is closed-loop: each connection sends its next request as soon as it has a response. This finds the
-servers' maximum throughput, but its latencies leave out the time that users would wait (coordinated omission).
+servers' maximum throughput, but its latencies leave out the time that users would wait (coordinated omission). The rate
+cannot exceed --connections divided by the response time, so slow or distant servers need more connections.
 
 Each shopper has a cart with its own set of products, and echoes Cart-Context. Requests are never retried. Carts are created
 before measurement starts.
