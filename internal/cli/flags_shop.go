@@ -46,7 +46,7 @@ func (c *shopConfig) flags(f *pflag.FlagSet) {
 	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout,
 		"how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
 	f.IntVar(&c.QuoteConcurrency, "quote-concurrency", 0, fmt.Sprintf(
-		"most display quotes that this node has in flight at --%s; the maximum of %d turns the limit off, and 0 adapts it",
+		"most display quotes that this node has in flight at --%s, up to %d; 0 adapts the limit to the back end",
 		quoteURLFlag, backend.MaxQuoteConcurrency))
 }
 

@@ -23,8 +23,8 @@ const (
 
 	databaseURLFlag  = "database-url"
 	databaseURLUsage = "store carts in this PostgreSQL database instead of --data-dir: postgres://user:password@host:5432/database"
-	dataDirUsage     = "directory of the SQLite store, created if missing; this flag overrides CARTD_DATABASE_URL, " +
-		"so beside that variable set CARTD_DATA_DIR, where a stopping node then leaves unsaved writes"
+	dataDirUsage     = "directory of the SQLite store, created if missing. This flag overrides CARTD_DATABASE_URL; " +
+		"with that variable, use CARTD_DATA_DIR instead"
 )
 
 var (
