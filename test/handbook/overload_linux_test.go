@@ -25,7 +25,7 @@ func nodeIsOverloaded(in *incident) {
 		items = append(items, fmt.Sprintf(`{"sku":"SKU-%d"}`, i))
 	}
 	for range carts {
-		paths = append(paths, "/v1/carts/"+p.MustDo("POST", "/v1/carts", `{"currency":"EUR","line_items":[`+strings.Join(items, ",")+`]}`).Cart.ID)
+		paths = append(paths, createUnderLoad(p, `{"currency":"EUR","line_items":[`+strings.Join(items, ",")+`]}`))
 	}
 	address, err := url.Parse(p.API)
 	harness.NoError(in.t, err)
@@ -57,4 +57,18 @@ func nodeIsOverloaded(in *incident) {
 	}
 	end()
 	in.awaitStatus("was overloaded until")
+}
+
+// createUnderLoad creates a cart and returns its path. On a busy machine, the node sheds requests even before the crowd comes.
+func createUnderLoad(p *harness.Process, body string) string {
+	var response harness.Response
+	harness.Await(p.T, "the node accepts a new cart", func() bool {
+		response = p.Must("POST", "/v1/carts", body)
+		return response.Status != http.StatusServiceUnavailable
+	})
+
+	if response.Status != http.StatusCreated {
+		p.T.Fatalf("create: %d %s", response.Status, response.Body)
+	}
+	return "/v1/carts/" + response.Cart.ID
 }
