@@ -51,6 +51,8 @@ func (s *Shop) caddyConfig() string {
 			keepalive 60s
 			# Without this, Caddy 2.6 keeps two idle connections, and opens a new one for most requests.
 			keepalive_idle_conns_per_host 256
+			# Without this, Caddy asks for gzip and unpacks it again for clients that do not accept it.
+			compression off
 		}
 	}
 }
