@@ -34,7 +34,7 @@ func openAged(t *testing.T, checkouts int) (n node, url string) {
 func blocksOf(n node, url string, work func()) (blocks int) {
 	conn, err := pgx.Connect(n.Context(), url)
 	n.Check(err)
-	defer conn.Close(n.Context())
+	defer func() { n.Check(conn.Close(n.Context())) }()
 	_, err = conn.Exec(n.Context(), "SELECT pg_stat_statements_reset()")
 	n.Check(err)
 
