@@ -14,15 +14,16 @@ const (
 	driverDrain = 15 * time.Second
 	// drainLimit lets a nearby server close an abandoned connection in order, so that it logs no reset.
 	drainLimit = 250 * time.Millisecond
-	// maxShortDrains is how many places a pool frees early within driverDrain.
+	// maxShortDrains is how many places a pool frees early within driverDrain, without a sign of a network fault.
 	maxShortDrains = 2
 )
 
 // drainer keeps dead connections from occupying a whole pool. After a timeout, the driver cancels the statement through a
 // new connection, and then reads the old one until the server closes it.
 //
-// A connection that a firewall has forgotten looks like one whose commit waits for a stalled disk. But the server cannot cancel
-// that commit, so each replacement would add a session. Only a few places are therefore freed early.
+// If the server's machine acknowledges no packets, as after a firewall has forgotten the connection, its place is freed early.
+// Any other connection may have a commit that waits for a stalled disk. The server cannot cancel that, so each replacement would
+// add a session. Only a few such places are freed early, in case the connection has died behind a proxy.
 type drainer struct {
 	stopped chan struct{} // closed once the pool opens no more connections
 	stop    func()
@@ -39,7 +40,8 @@ func newDrainer() *drainer {
 
 // drain is called before a connection leaves its pool.
 func (d *drainer) drain(c *pgx.Conn) {
-	if !c.IsClosed() {
+	socket := tcpSocketOf(c)
+	if !c.IsClosed() || socket == nil {
 		return
 	}
 
@@ -50,14 +52,18 @@ func (d *drainer) drain(c *pgx.Conn) {
 	case <-time.After(drainLimit):
 	}
 
-	if !d.allowShortDrain(time.Now()) {
+	freesEarly := isRetransmitting(socket) || d.allowShortDrain(time.Now())
+	if !freesEarly {
 		select {
 		case <-drained:
 			return
 		case <-d.stopped:
 		}
 	}
-	closeRead(c.PgConn().Conn())
+
+	// The peer does not notice this. A pooler ignores the cancellation if its client has already disconnected, and would
+	// leave the statement running.
+	_ = socket.CloseRead() // the driver may have closed it meanwhile
 }
 
 // allowShortDrain reports whether a place may be freed early, and counts it if so.
@@ -74,13 +80,13 @@ func (d *drainer) allowShortDrain(now time.Time) bool {
 	return false
 }
 
-// closeRead ends the driver's wait without the peer noticing. A pooler ignores the cancellation if its client has already
-// disconnected, and would leave the statement running.
-func closeRead(socket net.Conn) {
+// tcpSocketOf returns the socket of c, or nil if c does not use TCP.
+func tcpSocketOf(c *pgx.Conn) *net.TCPConn {
+	socket := c.PgConn().Conn()
 	if encrypted, ok := socket.(*tls.Conn); ok {
 		socket = encrypted.NetConn()
 	}
-	if tcp, ok := socket.(*net.TCPConn); ok {
-		_ = tcp.CloseRead() // the driver may have closed it meanwhile
-	}
+
+	tcp, _ := socket.(*net.TCPConn)
+	return tcp
 }
