@@ -54,16 +54,26 @@ func (d *drainer) drain(c *pgx.Conn) {
 
 	freesEarly := isRetransmitting(socket) || d.allowShortDrain(time.Now())
 	if !freesEarly {
-		select {
-		case <-drained:
-			return
-		case <-d.stopped:
-		}
+		d.keepPlace(socket, drained)
 	}
 
 	// The peer does not notice this. A pooler ignores the cancellation if its client has already disconnected, and would
 	// leave the statement running.
 	_ = socket.CloseRead() // the driver may have closed it meanwhile
+}
+
+// keepPlace waits for up to driverDrain, until the connection is drained, its packets get lost or the pool closes. If the last
+// statement arrived, a loss shows only after the cancellation, when the driver sends again.
+func (d *drainer) keepPlace(socket *net.TCPConn, drained <-chan struct{}) {
+	for waited := drainLimit; waited < driverDrain && !isRetransmitting(socket); waited += drainLimit {
+		select {
+		case <-drained:
+			return
+		case <-d.stopped:
+			return
+		case <-time.After(drainLimit):
+		}
+	}
 }
 
 // allowShortDrain reports whether a place may be freed early, and counts it if so.

@@ -34,28 +34,23 @@ func dropIncoming(t *testing.T, socket *net.TCPConn) {
 
 func TestConnectionThatLosesItsPacketsAlwaysLeavesThePool(t *testing.T) {
 	t.Parallel()
-	behindFirewall(t, func(t *testing.T, server *pgtest.Server, _ *pgtest.Firewall, s *Sidecar) {
+	behindFirewall(t, func(t *testing.T, server *pgtest.Server, firewall *pgtest.Firewall, s *Sidecar) {
 		conn, err := withConnection(s.pool, func() (*pgxpool.Conn, error) { return s.pool.Acquire(background) })
 		if err != nil {
 			t.Fatal(err)
 		}
 		socket := tcpSocketOf(conn.Conn())
-		dropIncoming(t, socket)
-
-		ctx, cancel := context.WithCancel(background)
-		defer cancel()
-		result := conn.Conn().PgConn().Exec(ctx, "SELECT pg_sleep(600)")
-		await(t, "the statement is not sent again", func() bool { return isRetransmitting(socket) })
-		awaitSleepers(t, server, 1, "the statement does not start")
-
-		for range maxShortDrains {
-			s.pool.drainer.allowShortDrain(time.Now())
-		}
-		cancel()
-		_ = result.Close() // reports the cancellation
 		conn.Release()
 
-		ctx, cancel = context.WithTimeout(background, 12*time.Second) // the driver alone would wait 15 s
+		abandonStatement(t, server, s, func() {
+			for range maxShortDrains {
+				s.pool.drainer.allowShortDrain(time.Now())
+			}
+			dropIncoming(t, socket)
+			firewall.DelayNew(2 * drainLimit) // as for a distant server, the loss shows only after the first check
+		})
+
+		ctx, cancel := context.WithTimeout(background, 12*time.Second) // the driver alone would wait 15 s
 		defer cancel()
 		if err := s.Read(ctx, func(b *pgx.Batch) { b.Queue("SELECT 1") }); err != nil {
 			t.Errorf("no new connection: %v", err)
