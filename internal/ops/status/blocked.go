@@ -19,7 +19,7 @@ func (doc *Document) forgetAdvice(regions ...string) string {
 // otherwise sell the same units again.
 func (doc *Document) afterLedgerCheck(advice string) string {
 	c := doc.Checkout
-	ledgersMayDiffer := c != nil && (c.Uncompared || c.Refusal != "")
+	ledgersMayDiffer := c != nil && (c.Uncompared || c.Refusal != "" || doc.AwaitsRegions)
 	if ledgersMayDiffer {
 		return checkSales + ", then " + advice
 	}
