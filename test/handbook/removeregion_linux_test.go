@@ -109,7 +109,7 @@ func stoppedRegionBlocks(in *incident) {
 	us.StopAll()
 
 	in.awaitStatus("blocked by the last known settings of us")
-	in.awaitText(in.status, "at 2 of 2 nodes: customers' carts, quotes and checkouts are blocked … has the sales of all regions … cartd regions forget us")
+	in.awaitText(in.status, "at 2 of 2 nodes: customers' carts, quotes and checkouts are blocked … has the sales of all regions, then run cartd regions forget us")
 
 	in.o.Set("LEDGERS", eu.URL+" "+us.URL)
 	if output := in.Run("$LEDGERS"); !regexp.MustCompile(`(?s)\n +2 \|.*\n +1 \|`).MatchString(output) {
