@@ -89,6 +89,9 @@ func TestNonOwnerLearnsOfAnErasure(t *testing.T) {
 func wantLastWatermark(t *testing.T, peers *fakeReplicator, want watermark) {
 	t.Helper()
 	synctest.Wait()
+
+	peers.mu.Lock()
+	defer peers.mu.Unlock()
 	if len(peers.marks) == 0 {
 		t.Fatal("no watermark was sent")
 	}
