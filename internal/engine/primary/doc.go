@@ -4,8 +4,8 @@
 // # The rule
 //
 // Among the writable servers of one system, every process uses the latest timeline on which a node has written. Nodes record
-// that timeline in the database, so a process that starts makes the same choice as those that run. A promoted server that
-// no node has used is chosen only if the current one is gone. If two servers have the same timeline number, the one that
+// that timeline in the database, so a process that starts makes the same choice as those that run. A promoted server
+// without that record is chosen only if the current one is gone. If two servers have the same timeline number, the one that
 // nodes began to use later wins.
 //
 // A process never returns to an older timeline at another host. At the same host, an older timeline is a restored backup.

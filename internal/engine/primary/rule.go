@@ -78,7 +78,7 @@ func (e election) ruleOut(s server) error {
 	}
 	for _, other := range e.servers {
 		if other.full() && e.mayBeInUse(other, s) {
-			return fmt.Errorf("%w: no node has used it, and %s still runs, without free connections; to fail over, stop that server",
+			return fmt.Errorf("%w: it has no record of use, and %s still runs, without free connections; to fail over, stop that server",
 				ErrNotChosen, other.host)
 		}
 	}
