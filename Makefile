@@ -371,7 +371,7 @@ bench: ## run the benchmarks that match BENCH in PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,latest,zones,cold,wal,saves (Linux, PostgreSQL, Redis for mix)
+bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,latest,zones,cold,wal,saves (Linux, PostgreSQL, Redis for add and mix)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-nodes: ROUNDS = 4
@@ -392,7 +392,7 @@ bench-regions: ## measure two regions across a link with delay and loss, in ROUN
 
 bench-shop: ROUNDS = 1
 bench-shop: DURATION ?= 50s
-bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, PostgreSQL)
+bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, nginx, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkShop$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.only '$(ONLY)' \
 		$(ALSO:%=-bench.also %) $(SHOPPERS:%=-bench.shoppers %) $(DELAY:%=-bench.delay %) $(if $(PICTURE),-bench.picture $(abspath $(PICTURE)))
 

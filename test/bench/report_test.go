@@ -28,7 +28,7 @@ type measurement struct {
 	values     []float64 // one per round; empty if nothing could be measured
 	baseline   string    // the same figure on this machine without cartd
 	ofRelease  []float64 // the latest release's values, which replace baseline
-	noisy      bool      // the baseline alone exceeds the limit
+	noisy      bool      // the machine was too busy for a miss to count
 }
 
 func (a measurement) cells() []string {

@@ -61,7 +61,8 @@ func TestScale(t *testing.T) {
 	alternate("start until ready and ok", *benchRounds*3, (*deployment).restartNode) // a round restarts each node
 
 	idle := measureIdle(sizes[:]...)
-	report("an idle node's memory", " MiB", 1.2, []float64{idle[0].memory}, []float64{idle[1].memory})
+	report("an idle node's live memory", " MiB", 1.2, []float64{idle[0].live}, []float64{idle[1].live})
+	report("an idle node's resident memory", " MiB", 0, []float64{idle[0].resident}, []float64{idle[1].resident})
 	report("an idle region's database CPU", "% of a core", 1.5, []float64{idle[0].cpu}, []float64{idle[1].cpu})
 	report("an idle region's database blocks, cached or not", "/s", 1.5, []float64{idle[0].blocks}, []float64{idle[1].blocks})
 	alternate("healing after a partition", *benchRounds, (*deployment).heal)
@@ -176,9 +177,10 @@ func (d *deployment) heal() time.Duration {
 
 // idleCost is the cost of a deployment's first region without requests.
 type idleCost struct {
-	memory float64 // MiB of its largest node
-	cpu    float64 // percent of a core in its database
-	blocks float64 // blocks that its database reads per second
+	live     float64 // MiB of its largest node, after a collection
+	resident float64 // MiB of its largest node, with garbage
+	cpu      float64 // percent of a core in its database
+	blocks   float64 // blocks that its database reads per second
 }
 
 // measureIdle measures all deployments during the same idlePeriod.
@@ -196,10 +198,27 @@ func measureIdle(all ...*deployment) []idleCost {
 		c.cpu = 100 * (cpuOf(d.t, d.databases[0].Pid()) - c.cpu) / idlePeriod.Seconds()
 		c.blocks = (d.number(blocks) - c.blocks) / idlePeriod.Seconds()
 		for _, m := range d.regions[0].Machines {
-			c.memory = max(c.memory, float64(m.Memory("VmRSS"))/(1<<20))
+			c.resident = max(c.resident, float64(m.Memory("VmRSS"))/(1<<20))
+			c.live = max(c.live, liveMemory(m.Process)/(1<<20))
 		}
 	}
 	return costs
+}
+
+// liveMemory collects a node's garbage, and returns the bytes of its heap and stacks. The resident size would not fall,
+// because the runtime keeps the freed pages.
+func liveMemory(p *harness.Process) float64 {
+	const ballast = 128 << 20 // with the default --memory; it counts as heap, but takes no pages
+
+	for range 2 { // emptying a sync.Pool takes two collections
+		p.Page("/debug/pprof/heap?gc=1")
+	}
+
+	heap := p.Metric("go_memstats_heap_alloc_bytes")
+	if heap < ballast {
+		p.T.Fatalf("the heap has %.0f bytes, less than the expected ballast", heap)
+	}
+	return heap - ballast + p.Metric("go_memstats_stack_inuse_bytes")
 }
 
 // number runs a query in the first region's database.

@@ -37,12 +37,13 @@ func BenchmarkService(b *testing.B) {
 	b.Run("add", func(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, maxSaveInterval), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
-		t.addP99(&res, "p99 at 1,000/s, one node", oneNode, fixedRate, 1.5)
+		t.addP99(&res, "p99 at 1,000/s, one node", oneNode, fixedRate)
+		t.addP99Ratio(&res, "the same vs. Redis", oneNode, redis, 1)
 		t.addCPU(&res, "durable add, three nodes of a region, excluding PostgreSQL", threeNodes, 0)
 		t.addReplicationCost(&res)
-		t.addP99(&res, "p99 at 1,000/s, three nodes", threeNodes, fixedRate, 0)
-		t.addP99Ratio(&res, "the same vs. the handler", threeNodes, 4)
-		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 0)
+		t.addP99(&res, "p99 at 1,000/s, three nodes", threeNodes, fixedRate)
+		t.addP99Ratio(&res, "the same vs. the handler", threeNodes, handler, 4)
+		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate)
 	})
 	b.Run("mix", func(b *testing.B) { measureMix(b, &res) })
 	b.Run("latest", func(b *testing.B) { measureAgainstLatest(b, &res) })
@@ -61,10 +62,11 @@ func reduceGC() {
 }
 
 // setups are the systems that measureCall compares.
-var setups = [...]setup{handler: bareHandler, oneNode: cartdAlone, threeNodes: cartdRegion}
+var setups = [...]setup{handler: bareHandler, redis: onRedis, oneNode: cartdAlone, threeNodes: cartdRegion}
 
 const (
 	handler = iota // the minimum cost of an HTTP server in Go
+	redis
 	oneNode
 	threeNodes
 )
@@ -101,7 +103,7 @@ func measureCall(b *testing.B, name string, do call, d time.Duration, res *resul
 		{name + "/s, maximum", func(t sample) float64 { return t.rate }},
 		{"CPU time of the nodes, µs", func(t sample) float64 { return t.nodes }},
 		{"of the handler in the same period, µs", func(t sample) float64 { return t.baseline }},
-		{"of PostgreSQL, µs", func(t sample) float64 { return t.stores }},
+		{"of the database, µs", func(t sample) float64 { return t.stores }},
 		{"of the load generator, µs", func(t sample) float64 { return t.client }},
 		{"at 1,000/s: p50, ms", func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 50) }},
 		{"p99, ms", func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 99) }},
@@ -170,20 +172,20 @@ func (all samples) addReplicationCost(res *results) {
 	res.measurements = append(res.measurements, a)
 }
 
-// addP99 records the p99 latency of a setup. A miss is inconclusive if the baseline handler alone exceeds the limit.
-func (all samples) addP99(res *results, what string, setup, rate int, limit float64) {
+// addP99 records the p99 latency of a setup. It has no target, because absolute times depend on the machine.
+func (all samples) addP99(res *results, what string, setup, rate int) {
 	of := func(t sample) float64 { return msAt(t.at[rate].latencies, 99) }
-	a := measurement{name: what, unit: " ms", limit: limit, values: each(all[setup], of)}
+	a := measurement{name: what, unit: " ms", values: each(all[setup], of)}
 	baseline := harness.SpreadOf(each(all[handler], of)).Middle
-	a.baseline, a.noisy = fmt.Sprintf("%.2f ms", baseline), baseline > limit
+	a.baseline = fmt.Sprintf("%.2f ms", baseline)
 	res.measurements = append(res.measurements, a)
 }
 
-// addP99Ratio records the p99 latency of a setup at benchRate, as a multiple of the handler's in the same round.
-func (all samples) addP99Ratio(res *results, what string, setup int, limit float64) {
+// addP99Ratio records the p99 latency of a setup at benchRate, as a multiple of the baseline's in the same round.
+func (all samples) addP99Ratio(res *results, what string, setup, baseline int, limit float64) {
 	a := measurement{name: what, unit: "×", limit: limit}
 	for round, t := range all[setup] {
-		a.values = append(a.values, msAt(t.at[fixedRate].latencies, 99)/msAt(all[handler][round].at[fixedRate].latencies, 99))
+		a.values = append(a.values, msAt(t.at[fixedRate].latencies, 99)/msAt(all[baseline][round].at[fixedRate].latencies, 99))
 	}
 	res.measurements = append(res.measurements, a)
 }

@@ -4,13 +4,11 @@ package bench
 
 import (
 	"fmt"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -29,8 +27,8 @@ var shopSKUs = func() (skus []string) {
 
 // shopSetup is what cartd init --shop writes.
 type shopSetup struct {
-	settings, secrets map[string]string // the variables of the node, and of the back end
-	caddyfile         string
+	settings, secrets      map[string]string // the variables of the node, and of the back end
+	caddyfile, nginxConfig string
 }
 
 func initShop(tb testing.TB, program string) shopSetup {
@@ -39,7 +37,7 @@ func initShop(tb testing.TB, program string) shopSetup {
 		tb.Fatalf("cartd init: %v\n%s", err, out)
 	}
 	read := func(name string) string { return filetest.Content(tb, filepath.Join(dir, name)) }
-	return shopSetup{parseVariables(read("etc/cartd.env")), parseVariables(read("backend.env")), read("Caddyfile")}
+	return shopSetup{parseVariables(read("etc/cartd.env")), parseVariables(read("backend.env")), read("Caddyfile"), read("nginx.conf")}
 }
 
 func parseVariables(text string) map[string]string {
@@ -72,7 +70,8 @@ type shopSite struct {
 	backEnd *backEnd
 	nodes   []*harness.Process
 
-	url, certificate string // of the proxy
+	url, certificate string // of the latest proxy
+	proxyPid         int
 }
 
 // newShopSite starts only the back end.
@@ -116,36 +115,4 @@ func (s *shopSite) startThreeNodes() {
 	}
 	c.AwaitLinked()
 	c.Placed()
-}
-
-// startCaddy runs the setup's Caddyfile in front of the nodes, with a self-signed certificate.
-func (s *shopSite) startCaddy() {
-	dir := s.tb.TempDir()
-	certificate, key := filetest.WriteCertificate(s.tb, dir, "localhost")
-	s.certificate = certificate
-	s.url = "https://" + harness.FreeAddress(s.tb)
-	site := strings.NewReplacer(
-		cartsOrigin+" {", fmt.Sprintf("%s {\nbind 127.0.0.1\ntls %q %q", s.url, certificate, key),
-		"127.0.0.1:8080", strings.Join(targetsOf(s.nodes...), " "),
-	).Replace(s.caddyfile)
-	config := filetest.New(s.tb, "{\nadmin off\nauto_https off\n}\n"+site)
-
-	caddy := exec.CommandContext(s.tb.Context(), testutil.Tool(s.tb, "caddy"), "run", "--adapter", "caddyfile", "--config", config)
-	caddy.Env = []string{"HOME=" + dir}
-	var output harness.LogBuffer
-	caddy.Stderr = &output
-	harness.NoError(s.tb, caddy.Start())
-	s.tb.Cleanup(func() { _ = caddy.Wait() }) // it was killed
-
-	proxy := harness.Process{API: s.url}
-	harness.Eventually(s.tb, func() error {
-		ready, err := proxy.Call("GET", "/readyz", "")
-		if err != nil {
-			return fmt.Errorf("%w; Caddy's log:\n%s", err, &output)
-		}
-		if ready.Status != http.StatusOK {
-			return fmt.Errorf("/readyz has status %d", ready.Status)
-		}
-		return nil
-	})
 }
