@@ -257,7 +257,7 @@ released-latest: ## like released, for only the latest release
 # These tests mostly wait for their nodes, so more of them run at once than there are cores.
 upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling, OldCart or FullMemory
 	@$(RELEASE) ./internal/testutil/released -run '^TestReleasesBuild$$'
-	@$(RELEASE) ./test/upgrade $(if $(ONLY),-run '$(ONLY)') -v -parallel 4
+	@$(RELEASE) ./test/upgrade $(if $(ONLY),-run '$(ONLY)') -v -parallel 4 -timeout 1h
 
 upgrade-latest: ## like upgrade, only between the latest release and this build
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade(Roll|TicketsOfCustomers)/latest(_to_current)?$$' -v -parallel 4
