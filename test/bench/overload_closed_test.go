@@ -86,7 +86,11 @@ func runClosedCrowd(b *testing.B, node *harness.Process) (r closedRun) {
 
 	var visits, steps []time.Duration
 	for _, v := range crowd {
-		harness.NoError(b, v.err)
+		if v.err != nil {
+			dropped := node.Metric(`cartd_http_connections_dropped_total{reason="timeout"}`)
+			b.Fatalf("a visit failed: %v; the node dropped %.0f connections as too slow", v.err, dropped)
+		}
+
 		visits = append(visits, v.took)
 		steps = append(steps, v.steps[:]...)
 		r.refusals += v.refusals
