@@ -275,7 +275,8 @@ func (c *Core) reportLostLocked(p *peer) {
 
 // stale reports whether the link should be closed because a frame, echo or acknowledgement from the peer is more than
 // deadAfter overdue. This detects a failure in either direction. Between regions, the response may be queued behind
-// other data, so a link that still makes progress is not stale.
+// other data, so a link that still makes progress is not stale. Within a region, progress is not enough, because
+// claimReviewEvery assumes that a frame arrives within deadAfter or its link closes.
 func (p *peer) stale(now time.Time) bool {
 	since := p.heard
 	if !p.unechoed.IsZero() && p.unechoed.Before(since) {

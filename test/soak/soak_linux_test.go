@@ -41,8 +41,10 @@ const (
 	soakWarmUp       = 5 * time.Minute
 	samplesPerMinute = 6
 	// restarted is the index of the only node that is restarted. The others must run for long to reveal a leak.
-	restarted       = 2
-	bytesPerRestart = 32 // maximum growth of a cart per restart
+	restarted = 2
+	// bytesPerRestart limits a cart's mean growth. Each restart adds an entry to its version vector, and a context
+	// checkpoint later repeats those entries in one step.
+	bytesPerRestart = 32
 )
 
 func soakProgram(t *testing.T) string {
