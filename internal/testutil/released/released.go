@@ -36,8 +36,10 @@ var (
 	Seventh = Release{Version: "0.7.0", Commit: "9fa65f6", MaxWire: 7}
 	// Eighth adds the origins of native apps, a fixed limit on quotes, and the report of a copied ledger.
 	Eighth = Release{Version: "0.8.0", Commit: "86191f6", MaxWire: 7}
+	// Ninth adds the rejection of edits at full memory, and its report.
+	Ninth = Release{Version: "0.9.0", Commit: "19c0d6d", MaxWire: 7}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth}
 )
 
 // Latest returns the newest release, which is the one before this build.
