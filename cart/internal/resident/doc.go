@@ -18,7 +18,7 @@
 //
 // # Files
 //
-// load.go and refresh.go read carts, search.go asks other copies for them, and look.go answers such requests;
+// load.go, refresh.go and reread.go read carts, search.go asks other copies for them, and look.go answers such requests;
 // write.go, acknowledge.go, durability.go, zones.go, flush.go and save.go follow a change until it is saved;
 // blocked.go handles the changes behind one that has failed, and capacity.go decides when memory allows no more writes;
 // memory.go estimates sizes, makes carts idle and evicts them; watch.go notifies followers, which the shard tracks and which do not keep a

@@ -98,6 +98,7 @@ func (t *Table) startRereadLocked(r *Cart) {
 		defer r.mu.Unlock()
 		err := t.rereadLocked(t.Tasks.Context(), r)
 		r.freshness = freshnessAfter(err)
+		r.broadcastLocked()
 	})
 }
 

@@ -87,7 +87,7 @@ func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
 }
 
 // peerStatesAfter returns the states that a refresh joins after the store has returned err. During an outage, refreshes are
-// repeated for every cart in memory, so they leave the other regions alone.
+// repeated for every cart in use, so they leave the other regions alone.
 func (t *Table) peerStatesAfter(id rules.ID, err error) []*crdt.State {
 	if t.Mode.SharesStore() && freshnessAfter(err) == unread {
 		return t.Peers.InRegion(id, lookup.AllPeers).States

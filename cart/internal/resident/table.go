@@ -3,6 +3,7 @@ package resident
 import (
 	"cmp"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,6 +49,7 @@ type Table struct {
 	incomplete incomplete
 	outbound   outboundCarts
 	preloads   preloads
+	rereading  sync.Mutex // held by rereadAll
 
 	searchBudgets [source.Scopes]missBudget
 	absences      absences

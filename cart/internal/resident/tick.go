@@ -59,12 +59,19 @@ const (
 // tendIdle visits n shards starting at first. It refreshes the carts that may lag behind the store, and makes the
 // unused ones idle.
 func (t *Table) tendIdle(first, n int) {
+	leftUnread := false
 	t.visitAwake(first, n, func(r *Cart) {
-		if r.behindLocked() || r.freshness == unread {
+		unreadInUse := r.freshness == unread && t.inUseLocked(r)
+		if r.behindLocked() || unreadInUse {
 			t.refreshLocked(r)
 		}
+		leftUnread = leftUnread || r.freshness == unread
 		t.idleAfterLocked(r, IdleTicks)
 	})
+
+	if leftUnread && !t.Store.InOutage() {
+		t.Tasks.Go(t.rereadAll)
+	}
 }
 
 // limitAwake makes carts idle early, until at most limit are awake.

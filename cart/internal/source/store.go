@@ -147,6 +147,10 @@ func IsReadFailure(err error) bool {
 // Failing reports whether the last probe or the last read has failed, so that a slow read is not worth waiting for.
 func (s *Store) Failing() bool { return s.Down.Load() || s.readFailed.Load() }
 
+// InOutage reports whether both the last probe and the last read have failed, so that background reads should wait. A probe
+// alone can keep failing on a store that serves carts, if its change log is unreadable.
+func (s *Store) InOutage() bool { return s.Down.Load() && s.readFailed.Load() }
+
 // Scope says where to look for a cart that is not in memory. Each scope includes the earlier ones.
 type Scope uint8
 

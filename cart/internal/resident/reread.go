@@ -1,0 +1,74 @@
+package resident
+
+import (
+	"slices"
+	"time"
+
+	"cartd/cart/internal/source"
+)
+
+// A long outage of the store leaves most resident carts unread, and each refresh fetches a whole cart from the peers. Tidy
+// therefore refreshes only the unread carts that are in use, which may have come from a lagging standby. The others wait for
+// the store, and are then read at a pace that leaves room for requests and for the backlog of saves.
+
+// inUseLocked reports whether a request has used r since Tidy's previous visit, or an event stream follows it.
+func (t *Table) inUseLocked(r *Cart) bool {
+	if t.ticks.Load()-r.used <= IdleTicks {
+		return true
+	}
+
+	sh := t.shard(r.id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return sh.followed[r.id] != nil
+}
+
+// rereadAll refreshes every unread cart, one batch at a time. It ends early if the store is down, and does nothing while
+// another call is running.
+func (t *Table) rereadAll() {
+	if !t.rereading.TryLock() {
+		return
+	}
+	defer t.rereading.Unlock()
+
+	for batch := range slices.Chunk(t.unreadCarts(), source.RefreshBatch) {
+		if t.Store.InOutage() {
+			return
+		}
+
+		// A batch takes longer if this node, its peers or the store are busy, so the pause grows with their load.
+		began := t.Clock.Elapsed()
+		t.reread(batch)
+		if !t.Tasks.Sleep(time.Duration(t.Clock.Elapsed() - began)) {
+			return
+		}
+	}
+}
+
+// reread refreshes those of the carts that are still unread, and waits for the results.
+func (t *Table) reread(carts []*Cart) {
+	for _, r := range carts {
+		r.mu.Lock()
+		if r.freshness == unread && r.phase != evicted {
+			t.refreshLocked(r)
+		}
+		r.mu.Unlock()
+	}
+
+	for _, r := range carts {
+		r.mu.Lock()
+		r.awaitLocked(t.Tasks.Context(), nil, func() bool { return r.freshness != refreshing })
+		r.mu.Unlock()
+	}
+}
+
+// unreadCarts returns the unread carts that are not locked, in the order of their ids.
+func (t *Table) unreadCarts() (carts []*Cart) {
+	t.visitAwake(0, source.Shards, func(r *Cart) {
+		if r.freshness == unread {
+			carts = append(carts, r)
+		}
+	})
+	slices.SortFunc(carts, func(a, b *Cart) int { return source.CompareIDs(a.id, b.id) })
+	return carts
+}
