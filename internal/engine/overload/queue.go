@@ -5,8 +5,10 @@ import "time"
 // Limits on waiting requests that apply even during a burst. A request must have time left to send its body.
 const (
 	maxWaiting = 20_000
-	// MaxDelay is the longest wait in any case.
+	// MaxDelay is the longest wait in any case, apart from one pause of the process.
 	MaxDelay = 5 * time.Second
+	// longPause is the time between two probes from which the process is taken to have been suspended.
+	longPause = 2 * time.Second
 )
 
 const (
@@ -40,6 +42,7 @@ type queue struct {
 type waiter struct {
 	priority Priority
 	since    time.Time
+	excused  bool // since was moved past a pause
 	decide   func(admitted bool)
 }
 
@@ -88,6 +91,9 @@ func (q *queue) observe(s sample) {
 	} else {
 		q.batch = minQueue
 	}
+	if gap := s.late + s.delay; gap >= longPause {
+		q.excuse(gap, s.at)
+	}
 	q.backlog.observe(s, len(q.waiters), q.target())
 	q.probeDelay = s.delay
 	q.waited = 0
@@ -97,6 +103,18 @@ func (q *queue) observe(s sample) {
 		q.release(int(q.batch), s.at)
 	} else {
 		q.admitAll()
+	}
+}
+
+// excuse takes a pause out of the requests' waiting times, because a node without a queue would serve them afterward. Each is
+// excused only once, since every probe of a starved node can look like a pause.
+func (q *queue) excuse(pause time.Duration, now time.Time) {
+	for i := range q.waiters {
+		w := &q.waiters[i]
+		if !w.excused {
+			w.excused = true
+			w.since = w.since.Add(min(pause, now.Sub(w.since)))
+		}
 	}
 }
 

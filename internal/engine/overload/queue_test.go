@@ -98,7 +98,7 @@ func (s *server) admit() {
 	case s.forwarded:
 		s.refuse(p)
 	default:
-		s.add(waiter{p, since, func(admitted bool) {
+		s.add(waiter{priority: p, since: since, decide: func(admitted bool) {
 			if !admitted {
 				s.refuse(p)
 				return
@@ -254,6 +254,36 @@ func TestNotOverload(t *testing.T) {
 				t.Errorf("%s, offset %v: %d refused, %d still waiting, %+v", name, offset, s.refused, len(s.waiters), s.backlog)
 			}
 		}
+	}
+}
+
+func TestPausedJobIsNotRefused(t *testing.T) {
+	const connections = 1000
+	for _, pause := range []time.Duration{time.Second, 4900 * time.Millisecond, 7 * time.Second, 25 * time.Second} {
+		for offset := time.Duration(0); offset < maxTarget+busyInterval; offset += 5 * time.Millisecond { // against the probes
+			s := newServer()
+			s.maxDelay = MaxDelay
+			s.saturate(connections, 3*time.Second+offset)
+			s.pause(0, pause)
+			s.saturate(connections, 3*time.Second)
+			if s.refused > 0 || s.refusedOpening {
+				t.Errorf("pause of %v, offset %v: %d refused; refused an opening: %v", pause, offset, s.refused, s.refusedOpening)
+			}
+		}
+	}
+}
+
+func TestOnlyOnePauseIsExcused(t *testing.T) {
+	s := newServer()
+	s.maxDelay = MaxDelay
+	s.saturate(8000, 3*time.Second)
+	for range 10 {
+		s.pause(0, longPause)
+		s.saturate(8000, 5*maxTarget)
+	}
+	const limit = MaxDelay + 2*longPause // a released request can meet one more pause before it is served
+	if s.refused == 0 || s.longestWait > limit {
+		t.Errorf("%d were refused, and the others waited up to %v", s.refused, s.longestWait)
 	}
 }
 
