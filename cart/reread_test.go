@@ -61,12 +61,14 @@ func (u *unreadCarts) peersHave(x peerCart, changes int) {
 	u.atPeers[x.id] = x.states[changes]
 }
 
-// requests returns how often the node has asked the peers or the database for a cart.
-func (u *unreadCarts) requests() int {
+func (u *unreadCarts) fetchCount() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.fetches + u.db.allLoads()
+	return u.fetches
 }
+
+// requests returns how often the node has asked the peers or the database for a cart.
+func (u *unreadCarts) requests() int { return u.fetchCount() + u.db.allLoads() }
 
 // outlastUse waits until no cart counts as in use.
 func (u *unreadCarts) outlastUse() { testutil.Sleep((idleTicks + 2) * tick) }
@@ -94,8 +96,12 @@ func TestOutageLeavesUnusedCartsAlone(t *testing.T) {
 
 		u.db.setUnreachable(false)
 		u.db.hookLoad(nil)
+		before = u.fetchCount()
 		testutil.Sleep(idleTicks*tick + probeEvery)
 		u.wantAllRead()
+		if got := u.fetchCount() - before; got != 0 {
+			t.Errorf("the node fetched %d carts from its peers after the outage, want 0", got)
+		}
 	})
 }
 
@@ -187,5 +193,22 @@ func TestRereadsResumeAfterASuccessfulLoad(t *testing.T) {
 
 		testutil.Sleep(idleTicks * tick)
 		u.wantAllRead()
+	})
+}
+
+// The probe succeeds if only the table of carts is locked.
+func TestFailingRereadsSlowDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := loadDuringOutage(t, 4*source.RefreshBatch)
+		u.stored(1)
+		u.outlastUse()
+		u.db.setUnreachable(false)
+
+		const seconds = 20
+		before := u.requests()
+		testutil.Sleep(seconds * time.Second)
+		if got, limit := u.requests()-before, (seconds+1)*source.RefreshBatch; got == 0 || got > limit {
+			t.Errorf("the node asked for carts %d times in %d s, want 1 to %d", got, seconds, limit)
+		}
 	})
 }

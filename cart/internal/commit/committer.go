@@ -36,6 +36,7 @@ type Options struct {
 	Elapsed   func() int64              // monotonic nanoseconds
 	Size      func(*store.Change) int64 // estimated bytes to write
 	OnCommit  func(start, end int64)    // called after each successful commit, with elapsed times
+	Rank      func(id [16]byte) int     // this node's position among those that may save a cart to the same store
 }
 
 // Committer saves queued items in batches. It is safe for concurrent use.
@@ -51,6 +52,8 @@ type Committer struct {
 	stallCause   error         // nil while the store is available
 	stalledSince int64
 	closing      bool
+
+	hasStalled bool // the store was unavailable since the last batch was dequeued; only Run uses it
 
 	quarantined      []rejection
 	retrying         []rejection // quarantined items in the current batch

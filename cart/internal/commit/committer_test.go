@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,7 @@ func options(commit storeFunc) Options {
 		Elapsed:   func() int64 { return int64(time.Since(start)) },
 		Size:      func(*store.Change) int64 { return itemSize },
 		OnCommit:  func(_, _ int64) {},
+		Rank:      func([16]byte) int { return 0 },
 	}
 }
 
@@ -277,4 +279,37 @@ func TestCommitThatCloseInterruptsSavesNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBacklogOfAnOutageIsSavedByRank(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var available atomic.Bool
+		var saved []byte
+		o := options(func(changes []store.Change) error {
+			if !available.Load() {
+				return store.ErrUnavailable
+			}
+			for _, c := range changes {
+				saved = append(saved, c.ID[0])
+			}
+			return nil
+		})
+		o.Rank = func(id [16]byte) int { return int(id[0] % 3) }
+		c := New(o)
+		go c.Run()
+
+		c.Enqueue(&item{id: rules.ID{8}})
+		synctest.Wait() // until its commit has failed
+		for _, n := range []byte{5, 1, 3, 2, 4, 0} {
+			c.Enqueue(&item{id: rules.ID{n}})
+		}
+		available.Store(true)
+		if err := c.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		if want := []byte{8, 3, 0, 1, 4, 5, 2}; !slices.Equal(saved, want) {
+			t.Errorf("got the order %v, want %v", saved, want)
+		}
+	})
 }

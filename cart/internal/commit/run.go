@@ -3,6 +3,8 @@ package commit
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -55,6 +57,10 @@ func (c *Committer) Run() {
 		}
 		c.mu.Unlock()
 
+		if c.hasStalled {
+			c.hasStalled = false
+			c.sortByRank(batch)
+		}
 		for remaining := batch; len(remaining) > 0; {
 			var taken []Item
 			taken, remaining, changes = c.take(remaining, changes[:0])
@@ -113,6 +119,21 @@ func (c *Committer) dequeueLocked(spare []Item) (batch []Item) {
 	return batch
 }
 
+// sortByRank orders the backlog of an outage, which every owner of a cart has queued by now. Each then begins with other carts,
+// and later skips those that its peers have saved. In the order of the queue, all would compete for the same rows.
+func (c *Committer) sortByRank(batch []Item) {
+	byRank := make(map[int][]Item)
+	for _, item := range batch {
+		rank := c.o.Rank(item.CartID())
+		byRank[rank] = append(byRank[rank], item)
+	}
+
+	sorted := batch[:0]
+	for _, rank := range slices.Sorted(maps.Keys(byRank)) {
+		sorted = append(sorted, byRank[rank]...)
+	}
+}
+
 // take collects changes from the front of batch, up to the limits of one commit. It returns the items that contributed,
 // compacted in place, and the items that were not reached.
 func (c *Committer) take(batch []Item, changes []store.Change) (taken, remaining []Item, _ []store.Change) {
@@ -158,6 +179,7 @@ func (c *Committer) commit(changes []store.Change) (rejected map[rules.ID]error,
 			c.Fail(err)
 			return nil, false
 		}
+		c.hasStalled = true
 		c.setStalled(err)
 		timeout, stop := c.o.Scheduler.After(backoff.Next())
 		c.o.Scheduler.Wait(timeout, c.failed, nil)

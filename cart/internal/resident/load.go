@@ -136,7 +136,7 @@ func (t *Table) fetch(ctx context.Context, sh *shard, id rules.ID, scope source.
 		return nil, err
 	}
 	if errors.Is(f.err, errSlow) {
-		t.refreshWithLocked(r, f.lookup)
+		t.refreshWithLocked(r, source.StoreAndPeers, f.lookup)
 	}
 	r.mu.Unlock()
 	return r, nil

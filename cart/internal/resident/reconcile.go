@@ -152,19 +152,19 @@ func (t *Table) Reconcile(d source.Difference) {
 			r.stored = extent{} // the store may have lost changes, so save the whole cart regardless of other nodes' watermarks
 		}
 		if d.Missed {
-			t.refreshLocked(r)
+			t.refreshFromStoreLocked(r)
 		}
 	case t.Clock.Moment().Purged(r.latest): // the store has purged it too
 		t.dropLocked(r)
 	default:
-		t.refreshLocked(r)
+		t.refreshFromStoreLocked(r)
 	}
 }
 
 // IsCurrent reports whether a cart is neither being refreshed nor waiting for another attempt.
 func (t *Table) IsCurrent(id rules.ID) bool { return t.freshnessOf(id) == current }
 
-// IsRefreshing reports whether a cart is being read from the store and the peers.
+// IsRefreshing reports whether a cart is being read from the store, and perhaps from the peers.
 func (t *Table) IsRefreshing(id rules.ID) bool { return t.freshnessOf(id) == refreshing }
 
 func (t *Table) freshnessOf(id rules.ID) freshness {
@@ -217,7 +217,7 @@ func (t *Table) CatchUp(id rules.ID, version uint64) (started, busy bool) {
 	case r.freshness == refreshing:
 		return false, true
 	}
-	t.refreshLocked(r)
+	t.refreshFromStoreLocked(r)
 	return true, false
 }
 

@@ -29,7 +29,7 @@ type freshness uint8
 const (
 	current    freshness = iota
 	unread               // the store could not be read, and may have more
-	refreshing           // the store and the peers are being read
+	refreshing           // the store is being read, and perhaps the peers
 )
 
 // behindLocked reports whether the store is known to have events that r lacks.
@@ -37,10 +37,27 @@ func (r *Cart) behindLocked() bool { return !extentOf(r.latest).includes(r.store
 
 // refreshLocked starts joining the stored state and the peers' states into r, in the background. It does nothing on a
 // standalone node whose store is its own.
-func (t *Table) refreshLocked(r *Cart) { t.refreshWithLocked(r, nil) }
+func (t *Table) refreshLocked(r *Cart) { t.refreshWithLocked(r, source.StoreAndPeers, nil) }
 
-// refreshWithLocked is like refreshLocked, but uses the store lookup that is already pending, if that is not nil.
-func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
+// refreshFromStoreLocked is like refreshLocked, for background work that looks for saved changes. It asks no peer for an owned cart
+// in a shared store, because their unsaved changes arrive as deltas or by repair, and whole carts would congest lagging links.
+// A request for a non-owned copy does need the peers, and may share this refresh.
+func (t *Table) refreshFromStoreLocked(r *Cart) {
+	sh := t.shard(r.id)
+	sh.mu.Lock()
+	owned := sh.nonOwned[r.id] == nil
+	sh.mu.Unlock()
+
+	scope := source.StoreAndPeers
+	if owned && t.Mode.SharesStore() {
+		scope = source.StoreOnly
+	}
+	t.refreshWithLocked(r, scope, nil)
+}
+
+// refreshWithLocked is like refreshLocked, but asks no peer if scope is [source.StoreOnly]. It uses the store lookup that is already
+// pending, if that is not nil.
+func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.Lookup) {
 	switch {
 	case r.freshness == refreshing || t.Tasks.Stopping():
 		return
@@ -55,15 +72,19 @@ func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
 	if pending != nil {
 		was = extent{} // nothing was known to be saved when that lookup started
 	}
+	askPeers := scope != source.StoreOnly
 	t.Tasks.Go(func() {
 		if pending == nil {
-			pending = t.Store.LookUp(t.Tasks.Context(), r.id, source.StoreAndPeers)
+			pending = t.Store.LookUp(t.Tasks.Context(), r.id, scope)
 			if !pending.Done() {
 				t.refreshFromPeers(r)
 			}
 		}
 		stored, err := pending.Result()
-		states := t.peerStatesAfter(r.id, err)
+		var states []*crdt.State
+		if askPeers {
+			states = t.peerStatesAfter(r.id, err)
+		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.freshness = freshnessAfter(err)
@@ -76,7 +97,8 @@ func (t *Table) refreshWithLocked(r *Cart, pending *source.Lookup) {
 		case r.freshness == current: // the stored cart is missing or unreadable
 			r.setStoredLocked(extent{}, was)
 		}
-		if freshnessAfter(err) == current || len(states) > 0 {
+		answered := freshnessAfter(err) == current || len(states) > 0
+		if askPeers && answered {
 			r.refreshedAt = t.ticks.Load() + 1
 		}
 		for _, state := range states {

@@ -1,15 +1,19 @@
 package resident
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"cartd/cart/internal/source"
 )
 
-// A long outage of the store leaves most resident carts unread, and each refresh fetches a whole cart from the peers. Tidy
-// therefore refreshes only the unread carts that are in use, which may have come from a lagging standby. The others wait for
-// the store, and are then read at a pace that leaves room for requests and for the backlog of saves.
+// A long outage of the store leaves most resident carts unread, and a refresh fetches a whole cart from the peers. While the
+// store fails, Tidy therefore refreshes only the unread carts that are in use, which may have come from a lagging standby.
+// Once the store is back, rereadAll reads the rest, at a pace that leaves room for requests and for the backlog of saves.
+
+// failedRereadPause follows a batch if reads fail although the store responds to its probes.
+const failedRereadPause = time.Second
 
 // inUseLocked reports whether a request has used r since Tidy's previous visit, or an event stream follows it.
 func (t *Table) inUseLocked(r *Cart) bool {
@@ -23,8 +27,8 @@ func (t *Table) inUseLocked(r *Cart) bool {
 	return sh.followed[r.id] != nil
 }
 
-// rereadAll refreshes every unread cart, one batch at a time. It ends early if the store is down, and does nothing while
-// another call is running.
+// rereadAll reads every unread cart, one batch at a time. It ends early if the store is down, and does nothing while another
+// call is running.
 func (t *Table) rereadAll() {
 	if !t.rereading.TryLock() {
 		return
@@ -36,39 +40,53 @@ func (t *Table) rereadAll() {
 			return
 		}
 
-		// A batch takes longer if this node, its peers or the store are busy, so the pause grows with their load.
 		began := t.Clock.Elapsed()
 		t.reread(batch)
-		if !t.Tasks.Sleep(time.Duration(t.Clock.Elapsed() - began)) {
+
+		// A batch takes longer if this node or the store is busy, so the pause grows with their load.
+		pause := time.Duration(t.Clock.Elapsed() - began)
+		if t.Store.Failing() {
+			pause = max(pause, failedRereadPause)
+		}
+		if !t.Tasks.Sleep(pause) {
 			return
 		}
 	}
 }
 
+type unreadCart struct {
+	cart    *Cart
+	lastUse int64 // a copy of Cart.used, which needs the lock
+}
+
+// unreadCarts returns the unread carts that are not locked, the most recently used first.
+func (t *Table) unreadCarts() (carts []unreadCart) {
+	t.visitAwake(0, source.Shards, func(r *Cart) {
+		if r.freshness == unread {
+			carts = append(carts, unreadCart{cart: r, lastUse: r.used})
+		}
+	})
+	slices.SortFunc(carts, func(a, b unreadCart) int {
+		return cmp.Or(cmp.Compare(b.lastUse, a.lastUse), source.CompareIDs(a.cart.id, b.cart.id))
+	})
+	return carts
+}
+
 // reread refreshes those of the carts that are still unread, and waits for the results.
-func (t *Table) reread(carts []*Cart) {
-	for _, r := range carts {
+func (t *Table) reread(carts []unreadCart) {
+	for _, u := range carts {
+		r := u.cart
 		r.mu.Lock()
 		if r.freshness == unread && r.phase != evicted {
-			t.refreshLocked(r)
+			t.refreshFromStoreLocked(r)
 		}
 		r.mu.Unlock()
 	}
 
-	for _, r := range carts {
+	for _, u := range carts {
+		r := u.cart
 		r.mu.Lock()
 		r.awaitLocked(t.Tasks.Context(), nil, func() bool { return r.freshness != refreshing })
 		r.mu.Unlock()
 	}
-}
-
-// unreadCarts returns the unread carts that are not locked, in the order of their ids.
-func (t *Table) unreadCarts() (carts []*Cart) {
-	t.visitAwake(0, source.Shards, func(r *Cart) {
-		if r.freshness == unread {
-			carts = append(carts, r)
-		}
-	})
-	slices.SortFunc(carts, func(a, b *Cart) int { return source.CompareIDs(a.id, b.id) })
-	return carts
 }

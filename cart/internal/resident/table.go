@@ -87,8 +87,17 @@ func New(env *source.Env, o Options) *Table {
 		Elapsed:   t.Clock.Elapsed,
 		Size:      sizeOfChange,
 		OnCommit:  t.counters.countCommit,
+		Rank:      t.saveRank,
 	})
 	return t
+}
+
+// saveRank returns this node's position among the nodes that save a cart to its store.
+func (t *Table) saveRank(id [16]byte) int {
+	if !t.Mode.DefersSaves() {
+		return 0
+	}
+	return t.Peers.Rank(id)
 }
 
 // Committer returns the committer that saves the Table's carts.

@@ -61,8 +61,8 @@ const (
 func (t *Table) tendIdle(first, n int) {
 	leftUnread := false
 	t.visitAwake(first, n, func(r *Cart) {
-		unreadInUse := r.freshness == unread && t.inUseLocked(r)
-		if r.behindLocked() || unreadInUse {
+		needsPeers := r.freshness == unread && t.Store.Failing() && t.inUseLocked(r)
+		if r.behindLocked() || needsPeers {
 			t.refreshLocked(r)
 		}
 		leftUnread = leftUnread || r.freshness == unread
