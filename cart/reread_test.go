@@ -182,7 +182,7 @@ func (u *unreadCarts) stored(changes int) {
 // The probe keeps failing if the change log is unreadable, although the database serves carts again.
 func TestRereadsResumeAfterASuccessfulLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := loadDuringOutage(t, 20)
+		u := loadDuringOutage(t, 4*source.RefreshBatch)
 		u.outlastUse()
 
 		u.db.hookLoad(nil)
@@ -191,7 +191,7 @@ func TestRereadsResumeAfterASuccessfulLoad(t *testing.T) {
 		u.peersHave(other, 1)
 		other.client(t, u.Service).want("A=1")
 
-		testutil.Sleep(idleTicks * tick)
+		testutil.Sleep(2 * tick)
 		u.wantAllRead()
 	})
 }

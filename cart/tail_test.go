@@ -399,3 +399,52 @@ func TestUnsavedVersionsOfFragments(t *testing.T) {
 		}
 	})
 }
+
+// The log runs ahead of the deltas if a link lags. Fetching each cart from the peers would make it lag more.
+func TestLoggedChangeIsReadOnlyFromTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, peers := startLogging(t, db)
+		f := residentAt(t, s, db)
+		synctest.Wait()
+
+		peers.mu.Lock()
+		peers.fetch = func(rules.ID) ([][]byte, bool) {
+			t.Error("the node asked its peers for the cart")
+			return nil, true
+		}
+		peers.mu.Unlock()
+
+		db.save(f.id, f.states[2])
+		testutil.Sleep(idleLogEvery + probeEvery)
+		wantUnits(t, s, f, 2)
+	})
+}
+
+func TestContextAsksPeersDuringASlowRefreshFromTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, peers := startLogging(t, db)
+		f := residentAt(t, s, db)
+		synctest.Wait()
+
+		loading := make(chan struct{}, 1)
+		db.hookLoad(func(context.Context, rules.ID) error {
+			select {
+			case loading <- struct{}{}:
+			default:
+			}
+			time.Sleep(loadTimeout / 2)
+			return nil
+		})
+		peers.serveFetch(f.id, f.states[3])
+		db.save(f.id, f.states[2])
+		<-loading
+
+		c := f.client(t, s)
+		state, err := s.Read(t.Context(), f.id, c.access(), c.contextOf(f.states[3]))
+		if err != nil || linesOf(state) != "A=3" {
+			t.Errorf("got %v, want the peers' state", err)
+		}
+	})
+}

@@ -53,8 +53,6 @@ type Committer struct {
 	stalledSince int64
 	closing      bool
 
-	hasStalled bool // the store was unavailable since the last batch was dequeued; only Run uses it
-
 	quarantined      []rejection
 	retrying         []rejection // quarantined items in the current batch
 	retryDue         bool

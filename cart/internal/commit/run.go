@@ -23,6 +23,9 @@ const (
 	maxBatchBytes = 8 << 20
 )
 
+// backlogAge is the wait from which a batch counts as a backlog. The other owners of its carts have then queued them too.
+const backlogAge = 5 * time.Second
+
 // maxGather limits how long a commit waits for concurrent writers to join its batch.
 const maxGather = 500 * time.Microsecond
 
@@ -55,10 +58,10 @@ func (c *Committer) Run() {
 			}
 			continue
 		}
+		waited := time.Duration(c.o.Elapsed() - c.inFlight.Since)
 		c.mu.Unlock()
 
-		if c.hasStalled {
-			c.hasStalled = false
+		if waited >= backlogAge {
 			c.sortByRank(batch)
 		}
 		for remaining := batch; len(remaining) > 0; {
@@ -119,8 +122,8 @@ func (c *Committer) dequeueLocked(spare []Item) (batch []Item) {
 	return batch
 }
 
-// sortByRank orders the backlog of an outage, which every owner of a cart has queued by now. Each then begins with other carts,
-// and later skips those that its peers have saved. In the order of the queue, all would compete for the same rows.
+// sortByRank makes each owner begin a backlog with other carts, and later skip those that its peers have saved. In the order of
+// the queue, all would compete for the same rows.
 func (c *Committer) sortByRank(batch []Item) {
 	byRank := make(map[int][]Item)
 	for _, item := range batch {
@@ -179,7 +182,6 @@ func (c *Committer) commit(changes []store.Change) (rejected map[rules.ID]error,
 			c.Fail(err)
 			return nil, false
 		}
-		c.hasStalled = true
 		c.setStalled(err)
 		timeout, stop := c.o.Scheduler.After(backoff.Next())
 		c.o.Scheduler.Wait(timeout, c.failed, nil)

@@ -37,7 +37,7 @@
 //	           any ──────── the committer takes it ─────────▶ notQueued
 //
 //	freshness  current ──── it may lack changes ────────────▶ refreshing ── the store responds ──▶ current
-//	           unread ───── Tidy retries ───────────────────▶ refreshing ── the store fails ─────▶ unread
+//	           unread ───── in use, or the store is back ───▶ refreshing ── the store fails ─────▶ unread
 //
 // A cart is dirty while it has unsaved changes. It is clean if it is available, notQueued and current, all its changes
 // are durable and saved, and no request is waiting for it.

@@ -90,7 +90,7 @@ func (t *Table) rereadLocked(ctx context.Context, r *Cart) error {
 	return nil
 }
 
-// startRereadLocked starts reading r from the store in the background. Tidy repeats that after a failure.
+// startRereadLocked starts reading r from the store in the background. After a failure, r is unread.
 func (t *Table) startRereadLocked(r *Cart) {
 	r.freshness = refreshing
 	t.Tasks.Go(func() {

@@ -18,6 +18,7 @@ type syncing struct {
 	refreshedAt int64  // the tick of the last refresh, plus 1; at most 0 if the peers have not been consulted
 	stamp       uint64 // of the last read of the store, on a standalone node that shares it; see package lease
 	freshness   freshness
+	storeOnly   bool // the refresh in progress asks no peer
 	searching   bool // other copies are being asked for changes that a client has seen
 	pinned      bool // a scan found another version in the store, and Reconcile has not handled it yet
 	unjoined    bool // the store has parts of the cart that it could not join yet
@@ -39,17 +40,11 @@ func (r *Cart) behindLocked() bool { return !extentOf(r.latest).includes(r.store
 // standalone node whose store is its own.
 func (t *Table) refreshLocked(r *Cart) { t.refreshWithLocked(r, source.StoreAndPeers, nil) }
 
-// refreshFromStoreLocked is like refreshLocked, for background work that looks for saved changes. It asks no peer for an owned cart
-// in a shared store, because their unsaved changes arrive as deltas or by repair, and whole carts would congest lagging links.
-// A request for a non-owned copy does need the peers, and may share this refresh.
+// refreshFromStoreLocked is like refreshLocked, for background work that looks for saved changes. With a shared store it asks no
+// peer, because their unsaved changes arrive as deltas or by repair, and whole carts would congest lagging links.
 func (t *Table) refreshFromStoreLocked(r *Cart) {
-	sh := t.shard(r.id)
-	sh.mu.Lock()
-	owned := sh.nonOwned[r.id] == nil
-	sh.mu.Unlock()
-
 	scope := source.StoreAndPeers
-	if owned && t.Mode.SharesStore() {
+	if t.Mode.SharesStore() {
 		scope = source.StoreOnly
 	}
 	t.refreshWithLocked(r, scope, nil)
@@ -59,7 +54,12 @@ func (t *Table) refreshFromStoreLocked(r *Cart) {
 // pending, if that is not nil.
 func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.Lookup) {
 	switch {
-	case r.freshness == refreshing || t.Tasks.Stopping():
+	case t.Tasks.Stopping():
+		return
+	case r.freshness == refreshing:
+		if r.storeOnly && scope != source.StoreOnly {
+			t.extendRefreshLocked(r)
+		}
 		return
 	case t.lease != nil:
 		t.startRereadLocked(r)
@@ -68,11 +68,11 @@ func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.L
 		return
 	}
 	r.freshness = refreshing // this also prevents eviction
+	r.storeOnly = scope == source.StoreOnly
 	was := r.stored
 	if pending != nil {
 		was = extent{} // nothing was known to be saved when that lookup started
 	}
-	askPeers := scope != source.StoreOnly
 	t.Tasks.Go(func() {
 		if pending == nil {
 			pending = t.Store.LookUp(t.Tasks.Context(), r.id, scope)
@@ -81,12 +81,17 @@ func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.L
 			}
 		}
 		stored, err := pending.Result()
-		var states []*crdt.State
-		if askPeers {
-			states = t.peerStatesAfter(r.id, err)
-		}
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		askPeers := !r.storeOnly
+		var states []*crdt.State
+		if askPeers {
+			r.mu.Unlock()
+			states = t.peerStatesAfter(r.id, err)
+			r.mu.Lock()
+		}
+
 		r.freshness = freshnessAfter(err)
 		switch {
 		case err == nil:
@@ -105,6 +110,20 @@ func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.L
 			t.joinStateLocked(r, state, knownSafe)
 		}
 		r.settleLocked(t.Clock.Elapsed())
+	})
+}
+
+// extendRefreshLocked adds the peers to a refresh that reads only the store. They are asked at once, because that read may
+// be slow.
+func (t *Table) extendRefreshLocked(r *Cart) {
+	r.storeOnly = false
+	r.waiting++ // prevents eviction, if the refresh ends first
+	t.Tasks.Go(func() {
+		t.refreshFromPeers(r)
+
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.waiting--
 	})
 }
 

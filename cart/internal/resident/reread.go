@@ -1,16 +1,15 @@
 package resident
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"cartd/cart/internal/source"
 )
 
-// A long outage of the store leaves most resident carts unread, and a refresh fetches a whole cart from the peers. While the
-// store fails, Tidy therefore refreshes only the unread carts that are in use, which may have come from a lagging standby.
-// Once the store is back, rereadAll reads the rest, at a pace that leaves room for requests and for the backlog of saves.
+// A long outage of the store leaves most resident carts unread, and a refresh fetches a whole cart from the peers. Tidy
+// therefore refreshes only the unread carts that are in use, which may have come from a lagging standby. Once the store is
+// back, rereadAll reads the rest, at a pace that leaves room for requests and for the backlog of saves.
 
 // failedRereadPause follows a batch if reads fail although the store responds to its probes.
 const failedRereadPause = time.Second
@@ -41,11 +40,11 @@ func (t *Table) rereadAll() {
 		}
 
 		began := t.Clock.Elapsed()
-		t.reread(batch)
+		failed := t.reread(batch)
 
 		// A batch takes longer if this node or the store is busy, so the pause grows with their load.
 		pause := time.Duration(t.Clock.Elapsed() - began)
-		if t.Store.Failing() {
+		if failed {
 			pause = max(pause, failedRereadPause)
 		}
 		if !t.Tasks.Sleep(pause) {
@@ -54,28 +53,20 @@ func (t *Table) rereadAll() {
 	}
 }
 
-type unreadCart struct {
-	cart    *Cart
-	lastUse int64 // a copy of Cart.used, which needs the lock
-}
-
-// unreadCarts returns the unread carts that are not locked, the most recently used first.
-func (t *Table) unreadCarts() (carts []unreadCart) {
+// unreadCarts returns the unread carts that are not locked, in the order of their ids.
+func (t *Table) unreadCarts() (carts []*Cart) {
 	t.visitAwake(0, source.Shards, func(r *Cart) {
 		if r.freshness == unread {
-			carts = append(carts, unreadCart{cart: r, lastUse: r.used})
+			carts = append(carts, r)
 		}
 	})
-	slices.SortFunc(carts, func(a, b unreadCart) int {
-		return cmp.Or(cmp.Compare(b.lastUse, a.lastUse), source.CompareIDs(a.cart.id, b.cart.id))
-	})
+	slices.SortFunc(carts, func(a, b *Cart) int { return source.CompareIDs(a.id, b.id) })
 	return carts
 }
 
-// reread refreshes those of the carts that are still unread, and waits for the results.
-func (t *Table) reread(carts []unreadCart) {
-	for _, u := range carts {
-		r := u.cart
+// reread refreshes those of the carts that are still unread, waits for the results, and reports whether a read has failed.
+func (t *Table) reread(carts []*Cart) (failed bool) {
+	for _, r := range carts {
 		r.mu.Lock()
 		if r.freshness == unread && r.phase != evicted {
 			t.refreshFromStoreLocked(r)
@@ -83,10 +74,11 @@ func (t *Table) reread(carts []unreadCart) {
 		r.mu.Unlock()
 	}
 
-	for _, u := range carts {
-		r := u.cart
+	for _, r := range carts {
 		r.mu.Lock()
 		r.awaitLocked(t.Tasks.Context(), nil, func() bool { return r.freshness != refreshing })
+		failed = failed || r.freshness == unread
 		r.mu.Unlock()
 	}
+	return failed
 }

@@ -61,11 +61,17 @@ const (
 func (t *Table) tendIdle(first, n int) {
 	leftUnread := false
 	t.visitAwake(first, n, func(r *Cart) {
-		needsPeers := r.freshness == unread && t.Store.Failing() && t.inUseLocked(r)
-		if r.behindLocked() || needsPeers {
+		switch {
+		case r.behindLocked():
 			t.refreshLocked(r)
+		case r.freshness != unread:
+		case !t.inUseLocked(r):
+			leftUnread = true
+		case t.Store.Failing():
+			t.refreshLocked(r)
+		default:
+			t.refreshFromStoreLocked(r)
 		}
-		leftUnread = leftUnread || r.freshness == unread
 		t.idleAfterLocked(r, IdleTicks)
 	})
 
