@@ -29,6 +29,10 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 				return
 			}
 			x.deferred = time.Since(x.began)
+			if x.deferred > overload.MaxDelay && r.ContentLength != 0 {
+				// The process was suspended, and the time for the body may have passed in the queue.
+				_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(overload.MaxDelay)) // the read reports a failure
+			}
 			next.ServeHTTP(w, r)
 		})
 	}

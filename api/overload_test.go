@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"cartd/cart"
 	"cartd/internal/engine/overload"
@@ -129,4 +131,53 @@ func TestOwnersRefusalIsFinal(t *testing.T) {
 	if lines.Len() > 0 {
 		t.Errorf("refusals were logged:\n%s", lines)
 	}
+}
+
+// slowShedder admits every request after a wait.
+type slowShedder struct{ wait time.Duration }
+
+func (s *slowShedder) Admit(overload.Priority, bool) bool {
+	time.Sleep(s.wait)
+	return true
+}
+
+// deadlineRecorder records the read deadline that a handler sets.
+type deadlineRecorder struct {
+	*httptest.ResponseRecorder
+	deadline time.Time
+}
+
+func (r *deadlineRecorder) SetReadDeadline(at time.Time) error {
+	r.deadline = at
+	return nil
+}
+
+// A request that outlasts a pause in the queue has used up the server's time for its body. A request without a body must get
+// no deadline, which would cancel its context.
+func TestBodyGetsTimeAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pause = 12 * time.Second
+		shedder := new(slowShedder)
+		s := open(t, func(o *Options, _ *cart.Options) { o.Shedder = shedder })
+
+		for _, test := range []struct {
+			wait         time.Duration
+			body         string
+			wantDeadline bool
+		}{
+			{time.Second, `{"currency":"EUR"}`, false},
+			{pause, `{"currency":"EUR"}`, true},
+			{pause, "", false},
+		} {
+			shedder.wait = test.wait
+			r := httptest.NewRequest("POST", "/v1/carts", strings.NewReader(test.body))
+			r.Header.Set("Content-Type", "application/json")
+			w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
+			s.handler.ServeHTTP(w, r)
+
+			if got := w.deadline.After(time.Now()); got != test.wantDeadline {
+				t.Errorf("after %v with the body %q: got the deadline %v, want one: %v", test.wait, test.body, w.deadline, test.wantDeadline)
+			}
+		}
+	})
 }

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// idleTimeout is how long an attempt may go without receiving data. A working node responds within 3 s, and a node
-	// that lost power never responds.
+	// idleTimeout is how long an attempt may go without receiving data. A working node responds within 3 s, after at
+	// most 5 s in its overload queue. A node that lost power never responds.
 	idleTimeout = 10 * time.Second
 	// shopTimeout replaces idleTimeout if the node may wait for the shop's endpoints, which can take 25 s.
 	shopTimeout = 30 * time.Second

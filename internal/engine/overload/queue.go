@@ -31,6 +31,7 @@ type queue struct {
 	backlog  backlog
 	waiters  []waiter // oldest first
 	batch    float64
+	probedAt time.Time // when the latest probe arrived
 
 	// These describe the time since the latest probe.
 	probeDelay time.Duration
@@ -91,9 +92,10 @@ func (q *queue) observe(s sample) {
 	} else {
 		q.batch = minQueue
 	}
-	if gap := s.late + s.delay; gap >= longPause {
+	if gap := s.at.Sub(q.probedAt); gap >= longPause {
 		q.excuse(gap, s.at)
 	}
+	q.probedAt = s.at
 	q.backlog.observe(s, len(q.waiters), q.target())
 	q.probeDelay = s.delay
 	q.waited = 0

@@ -115,10 +115,18 @@ func TestWaitingIsBounded(t *testing.T) {
 		if got := c.refused.Load(); got != 1 {
 			t.Errorf("%d requests were refused at once, want 1", got)
 		}
+
+		testutil.Sleep(MaxDelay) // without a probe, so this is a pause
+		c.congest()
+		batch := c.admitted.Load()
+		if got := c.refused.Load(); got != 1 || batch > minQueue {
+			t.Errorf("after a pause, %d requests were refused and %d admitted, want 1 and one batch", got, batch)
+		}
+
 		testutil.Sleep(MaxDelay)
 		c.congest()
-		if got := c.refused.Load(); got != maxWaiting+1 {
-			t.Errorf("%d requests were refused after %v, want all", got, MaxDelay)
+		if got := c.refused.Load(); got != maxWaiting+1-batch {
+			t.Errorf("%d requests were refused after another %v, want all but the first %d", got, MaxDelay, batch)
 		}
 	})
 }
