@@ -234,10 +234,11 @@ sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints 
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-chaos-short: ## run every chaos fault for 4 s, destroy one region, run each database outage for 8 s, and each long one for 14,000 refused writes
+chaos-short: ## run every chaos fault for 4 s, destroy one region, run each database outage for 8 s, each long one for 14,000 refused writes, and each recovery with a crowd of 15 s
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
 	@$(MAKE) --no-print-directory chaos-outage DURATION=8s REFUSALS=14000
+	@$(MAKE) --no-print-directory chaos-recovery DURATION=15s
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook $(if $(ONLY),-run '^TestHandbook$(ONLY)') -v -parallel 6
@@ -340,6 +341,12 @@ chaos-outage: ## add and log in while a database is killed or hangs for DURATION
 	@$(RELEASE) ./test/chaos -run '^Test(Long)?Outage$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 2h -chaos.outage $(DURATION) \
 		-chaos.refusals $(REFUSALS) $(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
+chaos-recovery: DURATION ?= 30s
+chaos-recovery: MILLICORES ?= 100
+chaos-recovery: ## check that nodes with MILLICORES (100) each recover from a crowd of DURATION (30s), an outage, starvation and a restart; ONLY=crowd,outage,starved,restart; CARTD= tests another binary (Linux, root, a quiet machine)
+	@$(RELEASE) ./test/chaos -run '^TestRecovery$$/($(subst $(comma),|,$(ONLY)))' -v -timeout 1h -chaos.recovery $(DURATION) \
+		-chaos.millicores $(MILLICORES) $(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+
 logins: ROUNDS = 10
 logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)
 	@$(E2E) ./test/e2e/partition -run '^TestLogins' -v -logins.kills $(ROUNDS)
@@ -392,7 +399,7 @@ bench-regions: ## measure two regions across a link with delay and loss, in ROUN
 
 bench-shop: ROUNDS = 1
 bench-shop: DURATION ?= 50s
-bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, nginx, PostgreSQL)
+bench-shop: ## measure what a shop gets from a crowd, in ROUNDS (1) rounds; ONLY=crowds,three,slow,catalog,checks,webhooks,slowing,receiver,proxy,closed,open,calm,jobs,verify,cost; ALSO=0.6.0 adds a release; PICTURE= names an SVG file to write (Linux, Caddy, nginx, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkShop$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.only '$(ONLY)' \
 		$(ALSO:%=-bench.also %) $(SHOPPERS:%=-bench.shoppers %) $(DELAY:%=-bench.delay %) $(if $(PICTURE),-bench.picture $(abspath $(PICTURE)))
 

@@ -117,7 +117,7 @@ func newFixture(t *testing.T) *fixture {
 	}
 	wg.Go(func() {
 		if sources != "" {
-			buildErr = build(ctx, sources, p.cartd)
+			buildErr = build(ctx, sources, "cartd", p.cartd)
 		}
 	})
 	p.clockedBinary = sync.OnceValues(func() (string, error) { return buildClocked(ctx, sources, dir) })
@@ -228,9 +228,9 @@ func checkGuarantees(t *testing.T, n nemesis, result row) {
 	}
 }
 
-// build compiles cartd from the source directory and writes it to binary.
-func build(ctx context.Context, sources, binary string) error {
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-buildvcs=false", "-o", binary, "./cmd/cartd").CombinedOutput(); err != nil {
+// build compiles a program from the source directory and writes it to binary.
+func build(ctx context.Context, sources, program, binary string) error {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-buildvcs=false", "-o", binary, "./cmd/"+program).CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return nil

@@ -72,6 +72,19 @@
 //   - Every region has each acknowledged line exactly once, and no line that was refused for lack of memory. That is
 //     checked after the outage, and again after all nodes were killed and restarted.
 //
+// # Recovery
+//
+// TestRecovery gives each node a CPU limit, by stopping it once it has used its share of 100 ms. The nodes have default
+// settings, except that the outage scales --memory with that limit. The test measures their capacity, and then sends half of
+// it as a [cartd/test/internal/harness.SteadyLoad], which never slows down. A trigger disturbs the cluster for a while.
+//
+//   - Before the trigger, 99% of the writes are served. This is the control.
+//   - Within a minute after the trigger, a period of 10 s begins in which 95% of the writes are served. That share then holds
+//     until the backlog is saved, and for 10 s more. The p90 is only reported.
+//   - Every cart has each acknowledged line exactly once.
+//
+// If the shoppers or a limit waited more than a second for the test's own process, the scenario is skipped after the audit.
+//
 // # Running the tests
 //
 //	make chaos                                      all nemeses, for 15 s each
@@ -80,6 +93,7 @@
 //	make chaos NEMESIS=clock-back CARTD=../old      a build of another source directory
 //	make chaos-outage ONLY=standby DURATION=8s      the database outages whose names contain "standby"
 //	make chaos-outage ONLY=full REFUSALS=14000      the long outages, with fewer writes
+//	make chaos-recovery ONLY=crowd MILLICORES=250   the recovery from a crowd, with another CPU limit
 //
 // The tests need Linux, root, iproute2, iptables and the PostgreSQL binaries. Some nemeses also need strace. Everything
 // that a run creates has the process id in its name and is removed at the end. If a run is killed, the next run cleans

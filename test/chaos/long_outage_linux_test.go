@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
-	"time"
 
-	"cartd/internal/base/retry"
 	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
@@ -26,9 +24,6 @@ const (
 	healthyWriters  = 30
 	// healthyAttempts allows for timeouts on a machine that runs six busy nodes.
 	healthyAttempts = 3
-
-	// stageTimeout only ends a stage that is stuck. It is not a target.
-	stageTimeout = 6 * time.Minute
 )
 
 // longOutage is a scenario of TestLongOutage. The database of the first region fails.
@@ -99,7 +94,9 @@ func (r *longOutageRun) run() {
 
 	r.writers = r.filler.StartWriters(r.affected.apis(), affectedWriters, 1)
 	r.stage("refuse writes", r.awaitRefusals)
-	r.checkFull()
+	for _, n := range r.affected.nodes {
+		n.checkFull(n.budget())
+	}
 	if r.healthy != nil {
 		r.stage("import in the healthy region", r.importCarts)
 	}
@@ -112,38 +109,11 @@ func (r *longOutageRun) run() {
 
 	r.restoreDatabase()
 	r.stage("resume writes", r.resume)
-	r.stage("save the carts", r.save)
+	r.stage("save the carts", r.awaitAllSaved)
 	r.stage("audit the nodes", r.auditCarts)
 
 	r.restartAll()
 	r.stage("audit the databases", r.auditCarts)
-}
-
-// stage runs one part of the scenario, and logs each node's peak so far. It ends the test if the part fails or a node is killed.
-func (r *longOutageRun) stage(name string, do func(context.Context) error) {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.withinMemory, stageTimeout)
-	defer cancel()
-
-	began := time.Now()
-	err := do(ctx)
-
-	var peaks []int64
-	for _, n := range r.nodes {
-		peak := n.peakMemory.Load()
-		if peak == 0 {
-			r.t.Errorf("the memory of %s is not measured", n.name)
-		}
-		peaks = append(peaks, peak/mib)
-	}
-	r.t.Logf("%s: %s; the nodes' peaks so far are %v MiB", name, seconds(time.Since(began)), peaks)
-
-	if err != nil {
-		r.t.Fatalf("%s: %v", name, err)
-	}
-	if r.withinMemory.Err() != nil {
-		r.t.FailNow()
-	}
 }
 
 func (r *longOutageRun) prepare(ctx context.Context) error {
@@ -173,18 +143,6 @@ func (r *longOutageRun) awaitRefusals(ctx context.Context) error {
 		return fmt.Errorf("got the outcomes %v, want %d refusals", r.writers.Outcomes(), want)
 	}
 	return nil
-}
-
-// checkFull checks that carts fill the budget of every node in the affected region.
-func (r *longOutageRun) checkFull() {
-	for _, n := range r.affected.nodes {
-		held := n.status().Carts
-		budget := n.budget()
-		r.t.Logf("%s: %d unsaved carts take %.1f of %d MiB", n.name, held.Unsaved, float64(held.MemoryBytes)/mib, budget/mib)
-		if held.MemoryBytes < budget {
-			r.t.Errorf("%s is not full", n.name)
-		}
-	}
 }
 
 func (r *longOutageRun) checkRefusals() {
@@ -248,17 +206,6 @@ func (r *longOutageRun) resume(ctx context.Context) error {
 	return err
 }
 
-// save waits until the nodes have saved all carts, and are ready.
-func (r *longOutageRun) save(ctx context.Context) error {
-	for _, n := range r.nodes {
-		if !poll(ctx, func() bool { return n.status().isSaved() }) {
-			return fmt.Errorf("%s still has unsaved changes", n.name)
-		}
-		n.awaitReady()
-	}
-	return nil
-}
-
 func (r *longOutageRun) auditCarts(ctx context.Context) error {
 	for _, region := range r.regions {
 		if err := r.filler.Audit(ctx, region.apis()); err != nil {
@@ -266,14 +213,4 @@ func (r *longOutageRun) auditCarts(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// poll reports whether condition became true before ctx was done.
-func poll(ctx context.Context, condition func() bool) bool {
-	for retry.Sleep(ctx, 100*time.Millisecond) {
-		if condition() {
-			return true
-		}
-	}
-	return false
 }

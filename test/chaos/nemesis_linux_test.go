@@ -37,6 +37,8 @@ type nemesis struct {
 	diskSize   int64 // bytes available to the database; 0 means no limit
 	// memoryLimit is the size of each node's container, in bytes; 0 means no container.
 	memoryLimit int64
+	// limitsCPU gives each node a quota, which is unlimited at first.
+	limitsCPU bool
 	// pooled puts a connection pooler between the nodes and their database.
 	pooled bool
 	// standby gives the database a standby, and the cluster more carts than fit in the nodes' memory.

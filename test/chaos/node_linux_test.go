@@ -27,6 +27,7 @@ type node struct {
 	done chan struct{} // closed when that process exits
 
 	peakMemory atomic.Int64 // in bytes, across restarts; measured only under a memory limit
+	quota      *quota       // applies only if the nemesis limits the CPU
 
 	mu      sync.Mutex
 	excused []period // periods in which the node did not have to respond
@@ -105,6 +106,9 @@ func (n *node) start() {
 		n.cmd = n.namespace.Command(c.cartd, args...)
 	}
 	n.cmd.Env = append(environment(), "TMPDIR="+c.dir)
+	if c.nemesis.limitsCPU {
+		n.cmd.Env = append(n.cmd.Env, "GOMAXPROCS=2") // the runtime's choice under a limit of up to two cores
+	}
 	if c.nemesis.clocks {
 		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())
 	}
@@ -116,6 +120,9 @@ func (n *node) start() {
 	n.done = make(chan struct{})
 	go func(cmd *exec.Cmd, done chan<- struct{}) {
 		defer close(done)
+		if c.nemesis.limitsCPU {
+			defer n.quota.apply(cmd.Process)()
+		}
 		if c.nemesis.memoryLimit > 0 {
 			n.enforceLimit(cmd.Process)
 		}
@@ -219,11 +226,12 @@ type status struct {
 		Pull      *struct{ Current bool } // nil unless the node coordinates
 	}
 	Carts struct {
-		Indexed     bool
-		Resident    int
-		Unsaved     int
-		MemoryBytes int64 `json:"memory_bytes"`
-		Retained    struct{ Carts int }
+		Indexed       bool
+		Resident      int
+		Unsaved       int
+		OldestUnsaved float64 `json:"oldest_unsaved_seconds"`
+		MemoryBytes   int64   `json:"memory_bytes"`
+		Retained      struct{ Carts int }
 	}
 	Store           struct{ Reachable, Recovering bool }
 	SecondPrimaries []struct{ Server string } `json:"second_primaries"`
@@ -258,16 +266,21 @@ func (s status) isInSync(c *cluster) bool {
 	return s.Linked == c.size-1 && s.Carts.Indexed && len(s.Regions) == len(c.regions)-1
 }
 
-func (n *node) status() (s status) {
+func (n *node) status() status {
 	n.t.Helper()
-	_, body, err := get(n.url(adminPort, "/debug/cluster"))
-	if err == nil {
-		err = json.Unmarshal(body, &s)
-	}
+	s, err := n.tryStatus()
 	if err != nil {
 		n.t.Fatalf("%s: /debug/cluster: %v", n.name, err)
 	}
 	return s
+}
+
+func (n *node) tryStatus() (s status, err error) {
+	_, body, err := get(n.url(adminPort, "/debug/cluster"))
+	if err == nil {
+		err = json.Unmarshal(body, &s)
+	}
+	return s, err
 }
 
 // statesSent returns how many cart states the node has sent for repair since it started.

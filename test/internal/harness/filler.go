@@ -117,16 +117,34 @@ func (f *Filler) WriteEverywhere(ctx context.Context, nodes []string) error {
 
 // Fill writes until every node refuses both creations and edits.
 func (f *Filler) Fill(ctx context.Context, nodes []string) error {
+	return f.fill(ctx, nodes, func(node string) Outcome {
+		lines := []int{shortCartLines, rules.MaxOperations}[f.intN(2)]
+		_, outcome := f.create(ctx, node, lines, 1)
+		return outcome
+	})
+}
+
+// FillWithReadCarts is like [Filler.Fill], with short carts that are then read at every node, as behind a load balancer.
+func (f *Filler) FillWithReadCarts(ctx context.Context, nodes []string) error {
+	return f.fill(ctx, nodes, func(node string) Outcome {
+		cart, outcome := f.create(ctx, node, shortCartLines, 1)
+		if outcome != Acknowledged {
+			return outcome
+		}
+
+		for _, reader := range nodes {
+			_, _ = f.send(ctx, "GET", reader+cart.path, "", http.Header{}) // a full node refuses, and the audit reads again
+		}
+		return outcome
+	})
+}
+
+func (f *Filler) fill(ctx context.Context, nodes []string, create func(node string) Outcome) error {
 	// Unsaved changes keep the active carts from being evicted.
 	if err := f.WriteEverywhere(ctx, nodes); err != nil {
 		return err
 	}
 
-	create := func(node string) Outcome {
-		lines := []int{shortCartLines, rules.MaxOperations}[f.intN(2)]
-		_, outcome := f.create(ctx, node, lines, 1)
-		return outcome
-	}
 	if err := writeUntil(ctx, nodes, create, OverCapacity); err != nil {
 		return err
 	}

@@ -1,0 +1,323 @@
+package chaos
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil"
+	"cartd/test/internal/harness"
+)
+
+var (
+	chaosRecovery   = flag.Duration("chaos.recovery", 0, "duration of the crowd in TestRecovery, and the unit of its other triggers; the test is skipped if 0")
+	chaosMillicores = flag.Int64("chaos.millicores", 100, "CPU limit of each node in TestRecovery")
+)
+
+const (
+	// recoveryContainer allows enough connections for the requests that wait and retry.
+	recoveryContainer = 1024 * mib
+	// budgetPerCore is the default --memory in that container. The outage scales it with the CPU limit, so that its backlog
+	// weighs as much as on a node with one core.
+	budgetPerCore = 358 * mib
+
+	// steadyCarts is large, so that the adds hardly lengthen a cart, which would lower the capacity during the run.
+	steadyCarts     = 3000
+	steadyCartLines = 10
+
+	crowdConnections = 20 // for each millicore of a node
+	crowdFactor      = 4  // the crowd's rate, in multiples of the capacity
+
+	// A share of the writes is measured over a window, which is longer than the interval between two saves of a cart.
+	window     = 10 * time.Second
+	windowStep = 5 * time.Second
+
+	minServedInControl = 0.99
+	minServedAgain     = 0.95
+	maxRecovery        = time.Minute
+
+	// maxLateness is how long the shoppers or a quota may wait for a processor before the run has no verdict.
+	maxLateness = time.Second
+)
+
+// recoveryScenario is a scenario of TestRecovery.
+type recoveryScenario struct {
+	name        string
+	localStores bool
+	fillsMemory bool
+	// trigger disturbs the cluster, and returns as soon as the cause is gone.
+	trigger func(*recoveryRun, context.Context) error
+}
+
+var recoveryScenarios = []recoveryScenario{
+	{name: "crowd-postgresql", trigger: (*recoveryRun).sendCrowd},
+	{name: "crowd-sqlite", localStores: true, trigger: (*recoveryRun).sendCrowd},
+	{name: "outage", fillsMemory: true, trigger: (*recoveryRun).fillDuringOutage},
+	{name: "starved", trigger: (*recoveryRun).starveOneNode},
+	{name: "restart", trigger: (*recoveryRun).restartTogether},
+}
+
+// TestRecovery checks that nodes with default settings and little CPU time return to serving a steady load by themselves,
+// although its clients never stop retrying.
+func TestRecovery(t *testing.T) {
+	if *chaosRecovery == 0 {
+		t.Skip("-chaos.recovery is not set; use make chaos-recovery")
+	}
+	p := newFixture(t)
+	seed := testutil.Seed(t)
+	cartload := filepath.Join(p.dir, "cartload")
+	harness.NoError(t, build(p.ctx, testutil.Path(), "cartload", cartload))
+
+	for _, s := range recoveryScenarios {
+		if p.ctx.Err() != nil {
+			t.Fatal("interrupted")
+		}
+		t.Run(s.name, func(t *testing.T) {
+			n := nemesis{name: s.name, memoryLimit: recoveryContainer, localStores: s.localStores, limitsCPU: true}
+			if s.fillsMemory {
+				n.flags = []string{"--memory", fmt.Sprint(scaledBudget()/mib, "MiB")}
+			}
+			r := recoveryRun{cluster: newCluster(t, p, n, seed, *chaosRecovery), cartload: cartload, filler: harness.NewFiller(t)}
+			r.run(s)
+		})
+	}
+}
+
+func scaledBudget() int64 { return budgetPerCore * *chaosMillicores / 1000 }
+
+// recoveryRun is one scenario in progress.
+type recoveryRun struct {
+	*cluster
+	cartload string // path of the binary
+	filler   *harness.Filler
+	load     *harness.SteadyLoad
+	capacity float64 // in requests per second
+	control  harness.WriteSummary
+
+	// These describe the timed stages.
+	failures []string
+	lateness time.Duration
+}
+
+func (r *recoveryRun) run(s recoveryScenario) {
+	r.stage("prepare the carts", r.prepare)
+	r.stage("measure the capacity", r.measureCapacity)
+
+	r.load.Start(r.capacity / 2)
+	r.timedStage("control", r.checkControl)
+	r.stage("trigger", func(ctx context.Context) error { return s.trigger(r, ctx) })
+	r.timedStage("recover", r.awaitServed)
+	r.timedStage("save the backlog", r.awaitBacklogSaved)
+	r.load.Stop()
+
+	r.limitAll(unlimited)
+	r.stage("save the carts", r.awaitAllSaved)
+	r.stage("audit the carts", func(ctx context.Context) error { return r.filler.Audit(ctx, r.apis()) })
+	r.judge()
+}
+
+// timedStage is like stage, for a part whose result depends on the machine. A failure skips the remaining such parts,
+// but not the audit.
+func (r *recoveryRun) timedStage(name string, do func(context.Context) error) {
+	r.t.Helper()
+	if len(r.failures) > 0 {
+		return
+	}
+
+	r.takeLateness() // other stages may lift the CPU limit, and starve the test themselves
+	r.stage(name, func(ctx context.Context) error {
+		if err := do(ctx); err != nil {
+			r.failures = append(r.failures, fmt.Sprintf("%s: %v", name, err))
+		}
+		return nil
+	})
+	r.lateness = max(r.lateness, r.takeLateness())
+}
+
+// takeLateness returns the longest delay of a shopper or a quota since the previous call.
+func (r *recoveryRun) takeLateness() time.Duration {
+	longest := r.load.TakeLateness()
+	for _, n := range r.nodes {
+		longest = max(longest, time.Duration(n.quota.lateness.Swap(0)))
+	}
+	return longest
+}
+
+// judge reports the failures of the timed stages, unless the test's own process was too slow to play its part.
+func (r *recoveryRun) judge() {
+	if r.lateness > maxLateness {
+		r.t.Skipf("no verdict: the clients were starved for %s; no acknowledged write was lost; other findings: %q", seconds(r.lateness), r.failures)
+	}
+
+	r.t.Logf("the clients were at most %s late", seconds(r.lateness))
+	for _, failure := range r.failures {
+		r.t.Error(failure)
+	}
+}
+
+func (r *recoveryRun) apis() []string { return r.regions[0].apis() }
+
+func (r *recoveryRun) limitAll(millicores int64) {
+	for _, n := range r.nodes {
+		n.quota.millicores.Store(millicores)
+	}
+}
+
+func (r *recoveryRun) prepare(ctx context.Context) error {
+	if err := r.filler.Prepare(ctx, r.apis(), steadyCarts/2, steadyCartLines); err != nil {
+		return err
+	}
+	r.load = r.filler.NewSteadyLoad(r.apis())
+
+	for _, node := range r.apis() {
+		if err := r.filler.Audit(ctx, []string{node}); err != nil { // so that no later request waits for a load
+			return err
+		}
+	}
+	return r.awaitAllSaved(ctx)
+}
+
+func (r *recoveryRun) measureCapacity(ctx context.Context) error {
+	r.limitAll(*chaosMillicores)
+	r.load.Capacity(ctx, flushWindow) // until the deferred saves take their share
+
+	r.capacity = r.load.Capacity(ctx, window)
+	r.t.Logf("nodes with %dm each serve %.0f requests a second", *chaosMillicores, r.capacity)
+	if r.capacity < 1 {
+		return fmt.Errorf("%dm are too little to serve any load", *chaosMillicores)
+	}
+	return nil
+}
+
+func (r *recoveryRun) checkControl(ctx context.Context) error {
+	r.control = r.load.Writes(ctx, time.Now().Add(windowStep), window)
+	r.t.Logf("the control's writes: %v, with a p90 of %s", r.control.Outcomes, seconds(r.control.P90))
+	if r.control.Served() < minServedInControl {
+		return fmt.Errorf("the nodes do not serve half of their capacity: %v", r.control.Outcomes)
+	}
+	return nil
+}
+
+// awaitServed waits for a window in which the writes are served again, and that begins within maxRecovery.
+func (r *recoveryRun) awaitServed(ctx context.Context) error {
+	ended := time.Now()
+	var writes harness.WriteSummary
+	for after := time.Duration(0); after <= maxRecovery; after += windowStep {
+		writes = r.load.Writes(ctx, ended.Add(after), window)
+		r.t.Logf("from %v after the trigger: %.1f%% of the writes served, p90 %s, which is %.1f times the control's; %v",
+			after, 100*writes.Served(), seconds(writes.P90), float64(writes.P90)/float64(r.control.P90), writes.Outcomes)
+		if writes.Served() >= minServedAgain {
+			return nil
+		}
+	}
+	return fmt.Errorf("%v after the trigger, only %.1f%% of the writes are served", maxRecovery, 100*writes.Served())
+}
+
+// awaitBacklogSaved waits until the nodes have saved all but their recent changes. Writes must be served meanwhile, and for one
+// more window, so that a relapse does not go unnoticed.
+func (r *recoveryRun) awaitBacklogSaved(ctx context.Context) error {
+	began := time.Now()
+	for _, n := range r.nodes {
+		isCaughtUp := func() bool {
+			s, err := n.tryStatus() // a busy node may respond late
+			return err == nil && s.Store.Reachable && s.Carts.OldestUnsaved < 2*flushWindow.Seconds()
+		}
+		for !isCaughtUp() {
+			if ctx.Err() != nil {
+				return fmt.Errorf("%s still has a backlog of unsaved carts", n.name)
+			}
+			r.sleep(time.Second) // a status takes some of the node's CPU time
+		}
+	}
+
+	writes := r.load.Writes(ctx, began, time.Since(began)+window)
+	r.t.Logf("since the recovery: %v, p90 %s, which is %.1f times the control's",
+		writes.Outcomes, seconds(writes.P90), float64(writes.P90)/float64(r.control.P90))
+	if writes.Served() < minServedAgain {
+		return fmt.Errorf("only %.1f%% of the writes were served after the recovery", 100*writes.Served())
+	}
+	return nil
+}
+
+// sendCrowd runs cartload, which does not slow down with the nodes.
+func (r *recoveryRun) sendCrowd(ctx context.Context) error {
+	args := []string{
+		"run", "--duration", r.duration.String(), "--carts", "300",
+		"--rate", fmt.Sprintf("%.0f", crowdFactor*r.capacity), "--connections", fmt.Sprint(*chaosMillicores * crowdConnections),
+	}
+	crowd := exec.CommandContext(ctx, r.cartload, append(args, r.apis()...)...)
+	crowd.Env = environment()
+
+	began := time.Now()
+	if out, err := crowd.CombinedOutput(); err != nil {
+		return fmt.Errorf("cartload: %w\n%s", err, out)
+	}
+	if writes := r.writesSince(ctx, began); writes.P90 < time.Second {
+		r.failures = append(r.failures, fmt.Sprintf("the crowd did not overload the nodes: the p90 was %s", seconds(writes.P90)))
+	}
+	return nil
+}
+
+// fillDuringOutage lifts the CPU limit while it fills the memory, which would otherwise take minutes.
+func (r *recoveryRun) fillDuringOutage(ctx context.Context) error {
+	database := r.regions[0].server
+	database.Kill(r.t)
+	defer database.Restart(r.t)
+
+	r.limitAll(unlimited)
+	if err := r.filler.FillWithReadCarts(ctx, r.apis()); err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		n.checkFull(scaledBudget())
+	}
+
+	r.limitAll(*chaosMillicores)
+	began := time.Now()
+	r.sleep(r.duration)
+	r.writesSince(ctx, began)
+	return nil
+}
+
+func (r *recoveryRun) starveOneNode(ctx context.Context) error {
+	victim := r.victim()
+	defer victim.quota.millicores.Store(*chaosMillicores)
+
+	began := time.Now()
+	victim.quota.millicores.Store(*chaosMillicores / 10)
+	r.sleep(2 * r.duration)
+	victim.quota.millicores.Store(frozen)
+	r.sleep(2 * r.duration)
+	r.writesSince(ctx, began)
+	return nil
+}
+
+// restartTogether stops the nodes cleanly, because a crash of all of them may lose their last writes.
+func (r *recoveryRun) restartTogether(context.Context) error {
+	for _, n := range r.nodes {
+		n.signal(syscall.SIGTERM)
+	}
+	for _, n := range r.nodes {
+		n.awaitCleanExit()
+	}
+	for _, n := range r.nodes {
+		n.start()
+	}
+	return nil
+}
+
+// writesSince logs and returns the effect of a trigger. It does not wait for the writes in progress, because the recovery is
+// timed from the trigger's end.
+func (r *recoveryRun) writesSince(ctx context.Context, began time.Time) harness.WriteSummary {
+	now, cancel := context.WithCancel(ctx)
+	cancel()
+
+	writes := r.load.Writes(now, began, time.Since(began))
+	r.t.Logf("writes during the trigger: %v, with a p90 of %s", writes.Outcomes, seconds(writes.P90))
+	return writes
+}
