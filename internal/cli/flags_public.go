@@ -100,8 +100,9 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Public
 	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight,
 		"maximum concurrent requests; further requests get 503; four times as many may still be uploading")
-	f.DurationVar(&c.maxQueueDelay, "max-queue-delay", 0,
-		"under overload, let reads and writes wait behind purchases, and refuse them with 503 after this time; 3s suits most shops; 0 disables")
+	f.DurationVar(&c.maxQueueDelay, "max-queue-delay", defaults.MaxQueueDelay,
+		"under overload, let reads and writes wait behind purchases, and refuse them with 503 after this time; 3s suits most shops; "+
+			"with 0, overload fails payments and can outlast its cause")
 	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams; further streams get 503")
 	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections,
 		"maximum client connections; at the limit, a new connection replaces an idle one")

@@ -82,6 +82,7 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config.Listen = n.at(apiPort)
 	config.AdminListen = n.at(adminPort)
 	config.Dev = true
+	config.Public.MaxQueueDelay = 0 // the nodes share a process, so each would take the others' load for its own
 	config.DataDir = filepath.Join(c.options.DataDir, n.name)
 	config.Customers.Key = c.customers
 	c.shop.configure(&config.Shop)

@@ -16,6 +16,7 @@ import (
 	"cartd/gossip"
 	"cartd/gossip/replication"
 	"cartd/internal/base/loopback"
+	"cartd/internal/engine/overload"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
@@ -170,8 +171,13 @@ func Defaults() Config {
 	return Config{
 		Limits: rules.Limits{Lines: 1000, Quantity: rules.DefaultLimits.Quantity},
 		Memory: 1 << 30,
-		// With 4,096 requests in flight, a node that serves 10,000 per second survives a disk stall of 0.4 s.
-		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000, IdleTimeout: idleTimeout},
+		Public: Public{
+			// With 4,096 requests in flight, a node that serves 10,000 per second survives a disk stall of 0.4 s.
+			Guard:          api.Guard{InFlight: 4096, Streams: 10_000},
+			MaxConnections: 15_000,
+			MaxQueueDelay:  overload.MaxDelay, // the value that refuses the fewest requests
+			IdleTimeout:    idleTimeout,
+		},
 		Cluster: Cluster{Region: "local", Replicas: 3, Tolerate: 1, DrainTime: 2 * time.Second, FlushTime: time.Minute},
 		Logged:  api.LogFailures,
 

@@ -93,7 +93,7 @@ func (s *buyers) buy(node *harness.Process, u harness.Purchase) {
 	s.locked(func() { s.finished++ })
 }
 
-// report does not fail the benchmark, because payments do fail without --max-queue-delay.
+// report does not fail the benchmark, because payments do fail on an unprotected node.
 func (s *buyers) report(step string, a harness.Response, err error) {
 	if testing.Verbose() {
 		s.tb.Logf("%s: %d %s %v", step, a.Status, a.Problem.Type, err)

@@ -31,11 +31,11 @@ const (
 	meanPause  = 300 * time.Millisecond // between a response and the next request
 )
 
-// measureClosedCrowd overloads a node with shoppers who wait for each response, with and without --max-queue-delay.
+// measureClosedCrowd overloads a node with shoppers who wait for each response, with and without protection.
 func (res *results) measureClosedCrowd(b *testing.B) {
 	cartd, _ := harness.Build(b)
 	delay := cmp.Or(*benchDelay, initShop(b, cartd).settings["CARTD_MAX_QUEUE_DELAY"])
-	without := runClosedCrowd(b, startOnOneCore(b, cartd))
+	without := runClosedCrowd(b, startOnOneCore(b, cartd, unprotected...))
 	with := runClosedCrowd(b, startOnOneCore(b, cartd, "--max-queue-delay", delay))
 
 	res.record(measurement{name: "closed loop, no protection: a visit's p95", unit: " s"}, without.visitP95/1000)

@@ -39,10 +39,15 @@ const (
 	crowdKinds
 )
 
-const refusal = "overloaded"
+const refusal = "refused"
 
+// isRefusal also accepts context-unavailable, which an overloaded node returns if it has fallen behind its peers.
 func isRefusal(body []byte) bool {
-	return bytes.HasPrefix(body, []byte(`{"type":"/problems/overloaded"`))
+	return isProblem(body, "overloaded") || isProblem(body, "context-unavailable")
+}
+
+func isProblem(body []byte, name string) bool {
+	return bytes.HasPrefix(body, []byte(`{"type":"/problems/`+name+`"`))
 }
 
 // crowded is a system whose nodes share one core, with a load generator on the others.

@@ -20,7 +20,7 @@ import (
 // prices, so they are dearer than those of [crowded].
 func (res *results) measureOpenLoop(b *testing.B) {
 	builds := comparedBuilds(b)
-	capacity := loadOneCore(b, builds[0].program, nil, "--closed", "--connections", fmt.Sprint(batchConnections)).Rate
+	capacity := loadOneCore(b, builds[0].program, unprotected, "--closed", "--connections", fmt.Sprint(batchConnections)).Rate
 	res.record(measurement{name: "open loop: capacity", unit: "/s"}, capacity)
 	var served []float64
 	for _, of := range builds {

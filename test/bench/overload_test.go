@@ -5,7 +5,6 @@ package bench
 import (
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -13,7 +12,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var shedding = []string{"--max-queue-delay", "50ms"}
+var (
+	shedding    = []string{"--max-queue-delay", "50ms"}
+	unprotected = []string{"--max-queue-delay", "0"}
+)
 
 // The phases of an overload, in seconds. The first seconds, in which a node treats it as a burst, count only for payments.
 const onsetSeconds, overloadSeconds, recoverySeconds = 2, 12, 6
@@ -25,7 +27,7 @@ func startOnSQLite(tb testing.TB, args ...string) system {
 // measureRegionOverload overloads three nodes, beside buyers and cartload verify.
 func (res *results) measureRegionOverload(b *testing.B) {
 	const setup = "open loop, three nodes"
-	capacity := startCrowded(b, startThreeNodesWith).capacity()
+	capacity := startCrowded(b, startThreeNodesWith, unprotected...).capacity()
 	r := startCrowded(b, startThreeNodesWith, shedding...).overload(capacity)
 	add := func(m measurement, value float64) {
 		m.name = setup + ": " + m.name
@@ -81,24 +83,18 @@ func (res *results) measureFalseAlarms(b *testing.B) {
 	count("half a second at twice the capacity")
 
 	var pausing sync.WaitGroup
-	pausing.Go(func() {
-		node := c.nodes[0].Cmd.Process
-		time.Sleep(time.Second)
-		harness.NoError(b, node.Signal(syscall.SIGSTOP))
-		time.Sleep(2 * time.Second)
-		harness.NoError(b, node.Signal(syscall.SIGCONT))
-	})
+	pausing.Go(func() { pause(b, c.nodes[0], time.Second, 2*time.Second) })
 	c.open(driver.Stage{From: capacity / 2, To: capacity / 2, For: 8 * time.Second})
 	pausing.Wait()
 	count("a pause of 2 s at half the capacity")
 }
 
-// measureSheddingCost compares the CPU time of the mix with and without the flag. Both nodes run at once, so that the machine's
+// measureSheddingCost compares the CPU time of the mix with and without protection. Both nodes run at once, so that the machine's
 // varying speed cancels out.
 func (res *results) measureSheddingCost(b *testing.B) {
 	var systems [2]system
 	var loads [2]*load
-	for i, args := range [][]string{nil, shedding} {
+	for i, args := range [][]string{unprotected, shedding} {
 		systems[i] = startOnSQLite(b, args...)
 		defer systems[i].kill(b)
 		loads[i] = &load{tb: b, targets: targetsOf(systems[i].nodes...)}
@@ -123,5 +119,5 @@ func (res *results) measureSheddingCost(b *testing.B) {
 		})
 	}
 	running.Wait()
-	res.record(measurement{name: "CPU time of the mix at half the capacity, against no flag", unit: "×", limit: 1.03}, used[1]/used[0])
+	res.record(measurement{name: "CPU time of the mix at half the capacity, against no protection", unit: "×", limit: 1.03}, used[1]/used[0])
 }

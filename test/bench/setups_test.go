@@ -67,10 +67,12 @@ func startStandalone(tb testing.TB, url string) *harness.Process {
 
 func startThreeNodes(tb testing.TB) system { return startThreeNodesWith(tb) }
 
-func startThreeNodesWith(tb testing.TB, args ...string) system {
+func startThreeNodesWith(tb testing.TB, args ...string) system { return startNodesWith(tb, 3, args...) }
+
+func startNodesWith(tb testing.TB, count int, args ...string) system {
 	server := pgtest.Start(tb)
 	s := system{stores: []storeServer{server}}
-	for _, n := range harness.NewCluster(tb, 3, server.URL, args...).Nodes {
+	for _, n := range harness.NewCluster(tb, count, server.URL, args...).Nodes {
 		s.nodes = append(s.nodes, n.Process)
 	}
 	return s

@@ -55,6 +55,7 @@ var busyScenarios = []struct {
 	{"closed", (*results).measureClosedCrowd},
 	{"open", (*results).measureOpenLoop},
 	{"calm", (*results).measureFalseAlarms},
+	{"jobs", (*results).measureLargeJobs},
 	{"verify", (*results).measureRegionOverload},
 	{"cost", (*results).measureSheddingCost},
 }

@@ -69,7 +69,7 @@ type Document struct {
 	SharedAddress  *SharedAddress `json:"shared_address,omitempty"`  // nil unless one was seen recently
 	UntrustedProxy *SharedAddress `json:"untrusted_proxy,omitempty"` // nil unless one forwarded a request recently
 
-	Overload *Overload `json:"overload,omitempty"` // nil without --max-queue-delay
+	Overload *Overload `json:"overload,omitempty"` // nil if --max-queue-delay is 0
 
 	Carts *Carts `json:"carts,omitempty"` // nil until the store is open
 	Store *Store `json:"store,omitempty"`

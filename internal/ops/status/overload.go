@@ -5,7 +5,7 @@ import "time"
 // overloadShownFor is how long status mentions an overload that has ended.
 const overloadShownFor = time.Hour
 
-// Overload is the status of a node with --max-queue-delay. The keys of its maps are read, write and opening.
+// Overload is the status of a node's overload protection. The keys of its maps are read, write and opening.
 type Overload struct {
 	MaxQueueDelay float64            `json:"max_queue_delay_seconds"`
 	QueueDelay    float64            `json:"queue_delay_seconds"`    // the latest measurement
