@@ -29,12 +29,24 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 				return
 			}
 			x.deferred = time.Since(x.began)
-			if x.deferred > overload.MaxDelay && r.ContentLength != 0 {
-				// The process was suspended, and the time for the body may have passed in the queue.
-				_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(overload.MaxDelay)) // the read reports a failure
+			if x.deferred > overload.MaxDelay {
+				renewDeadlines(w, r)
 			}
 			next.ServeHTTP(w, r)
 		})
+	}
+}
+
+// These are left of a node's timeouts after the longest regular wait in the queue.
+const bodyTimeAfterPause, responseTimeAfterPause = 5 * time.Second, 25 * time.Second
+
+// renewDeadlines is for a request that was queued while the process was suspended. If a deadline cannot be renewed, the
+// read or write reports that.
+func renewDeadlines(w http.ResponseWriter, r *http.Request) {
+	controller := http.NewResponseController(w)
+	_ = controller.SetWriteDeadline(time.Now().Add(responseTimeAfterPause))
+	if r.ContentLength != 0 { // without a body, a read deadline would cancel the request's context
+		_ = controller.SetReadDeadline(time.Now().Add(bodyTimeAfterPause))
 	}
 }
 

@@ -141,33 +141,37 @@ func (s *slowShedder) Admit(overload.Priority, bool) bool {
 	return true
 }
 
-// deadlineRecorder records the read deadline that a handler sets.
+// deadlineRecorder records the deadlines that a handler sets.
 type deadlineRecorder struct {
 	*httptest.ResponseRecorder
-	deadline time.Time
+	read, write time.Time
 }
 
 func (r *deadlineRecorder) SetReadDeadline(at time.Time) error {
-	r.deadline = at
+	r.read = at
 	return nil
 }
 
-// A request that outlasts a pause in the queue has used up the server's time for its body. A request without a body must get
-// no deadline, which would cancel its context.
-func TestBodyGetsTimeAfterAPause(t *testing.T) {
+func (r *deadlineRecorder) SetWriteDeadline(at time.Time) error {
+	r.write = at
+	return nil
+}
+
+// A request that outlasts a pause in the queue has used up the server's timeouts.
+func TestDeadlinesAreRenewedAfterAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const pause = 12 * time.Second
+		const pause = 40 * time.Second
 		shedder := new(slowShedder)
 		s := open(t, func(o *Options, _ *cart.Options) { o.Shedder = shedder })
 
 		for _, test := range []struct {
-			wait         time.Duration
-			body         string
-			wantDeadline bool
+			wait                time.Duration
+			body                string
+			wantRead, wantWrite bool
 		}{
-			{time.Second, `{"currency":"EUR"}`, false},
-			{pause, `{"currency":"EUR"}`, true},
-			{pause, "", false},
+			{time.Second, `{"currency":"EUR"}`, false, false},
+			{pause, `{"currency":"EUR"}`, true, true},
+			{pause, "", false, true},
 		} {
 			shedder.wait = test.wait
 			r := httptest.NewRequest("POST", "/v1/carts", strings.NewReader(test.body))
@@ -175,8 +179,10 @@ func TestBodyGetsTimeAfterAPause(t *testing.T) {
 			w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
 			s.handler.ServeHTTP(w, r)
 
-			if got := w.deadline.After(time.Now()); got != test.wantDeadline {
-				t.Errorf("after %v with the body %q: got the deadline %v, want one: %v", test.wait, test.body, w.deadline, test.wantDeadline)
+			read, write := w.read.After(time.Now()), w.write.After(time.Now())
+			if read != test.wantRead || write != test.wantWrite {
+				t.Errorf("after %v with the body %q: renewed the read and write deadlines: %v, %v; want %v, %v",
+					test.wait, test.body, read, write, test.wantRead, test.wantWrite)
 			}
 		}
 	})

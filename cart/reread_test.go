@@ -199,7 +199,7 @@ func TestRereadsResumeAfterASuccessfulLoad(t *testing.T) {
 // The probe succeeds if only the table of carts is locked.
 func TestFailingRereadsSlowDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := loadDuringOutage(t, 4*source.RefreshBatch)
+		u := loadDuringOutage(t, source.RefreshBatch)
 		u.stored(1)
 		u.outlastUse()
 		u.db.setUnreachable(false)
@@ -207,7 +207,7 @@ func TestFailingRereadsSlowDown(t *testing.T) {
 		const seconds = 20
 		before := u.requests()
 		testutil.Sleep(seconds * time.Second)
-		if got, limit := u.requests()-before, (seconds+1)*source.RefreshBatch; got == 0 || got > limit {
+		if got, limit := u.requests()-before, seconds/idleTicks*len(u.carts); got == 0 || got > limit {
 			t.Errorf("the node asked for carts %d times in %d s, want 1 to %d", got, seconds, limit)
 		}
 	})

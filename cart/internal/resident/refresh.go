@@ -113,13 +113,15 @@ func (t *Table) refreshWithLocked(r *Cart, scope source.Scope, pending *source.L
 	})
 }
 
-// extendRefreshLocked adds the peers to a refresh that reads only the store. They are asked at once, because that read may
-// be slow.
+// extendRefreshLocked adds the peers to a refresh that reads only the store. Like any refresh, it asks them early if
+// that read is slow.
 func (t *Table) extendRefreshLocked(r *Cart) {
 	r.storeOnly = false
 	r.waiting++ // prevents eviction, if the refresh ends first
 	t.Tasks.Go(func() {
-		t.refreshFromPeers(r)
+		if t.Tasks.Sleep(source.SlowAfter) && t.IsRefreshing(r.id) {
+			t.refreshFromPeers(r)
+		}
 
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/clock"
 	"cartd/cart/internal/source"
 )
 
@@ -34,6 +35,7 @@ func (t *Table) rereadAll() {
 	}
 	defer t.rereading.Unlock()
 
+	anyFailed := false
 	for batch := range slices.Chunk(t.unreadCarts(), source.RefreshBatch) {
 		if t.Store.InOutage() {
 			return
@@ -45,11 +47,16 @@ func (t *Table) rereadAll() {
 		// A batch takes longer if this node or the store is busy, so the pause grows with their load.
 		pause := time.Duration(t.Clock.Elapsed() - began)
 		if failed {
+			anyFailed = true
 			pause = max(pause, failedRereadPause)
 		}
 		if !t.Tasks.Sleep(pause) {
 			return
 		}
+	}
+
+	if anyFailed {
+		t.Tasks.Sleep(IdleTicks * clock.Tick) // Tidy would otherwise start the next pass within a tick
 	}
 }
 
