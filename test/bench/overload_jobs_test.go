@@ -60,7 +60,7 @@ type jobResult struct {
 }
 
 // measureLargeJobs compares the default settings with no protection. The protected nodes may not refuse more
-// requests than the unprotected ones fail.
+// requests than the unprotected ones fail, and must serve all if those do.
 func (res *results) measureLargeJobs(b *testing.B) {
 	for _, j := range largeJobs {
 		without := j.run(b, unprotected...)
@@ -79,6 +79,9 @@ func (res *results) measureLargeJobs(b *testing.B) {
 		add(measurement{name: "refused"}, float64(with.refused))
 		if with.refused > without.failed {
 			b.Errorf("%v: %d requests were refused, and %d fail without protection", j, with.refused, without.failed)
+		}
+		if without.failed == 0 && with.failed > 0 {
+			b.Errorf("%v: %d requests failed, and none does without protection", j, with.failed)
 		}
 	}
 }

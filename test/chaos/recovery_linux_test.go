@@ -235,11 +235,15 @@ func (r *recoveryRun) awaitBacklogSaved(ctx context.Context) error {
 		}
 	}
 
-	writes := r.load.Writes(ctx, began, time.Since(began)+window)
+	saved := time.Now()
+	writes := r.load.Writes(ctx, began, saved.Sub(began)+window)
 	r.t.Logf("since the recovery: %v, p90 %s, which is %.1f times the control's",
 		writes.Outcomes, seconds(writes.P90), float64(writes.P90)/float64(r.control.P90))
 	if writes.Served() < minServedAgain {
 		return fmt.Errorf("only %.1f%% of the writes were served after the recovery", 100*writes.Served())
+	}
+	if last := r.load.Writes(ctx, saved, window); last.Served() < minServedAgain {
+		return fmt.Errorf("only %.1f%% of the writes were served after the backlog was saved", 100*last.Served())
 	}
 	return nil
 }
@@ -259,6 +263,7 @@ func (r *recoveryRun) sendCrowd(ctx context.Context) error {
 	}
 	if writes := r.writesSince(ctx, began); writes.P90 < time.Second {
 		r.failures = append(r.failures, fmt.Sprintf("the crowd did not overload the nodes: the p90 was %s", seconds(writes.P90)))
+		r.lateness = max(r.lateness, r.takeLateness())
 	}
 	return nil
 }
