@@ -123,7 +123,7 @@ func (j largeJob) run(b *testing.B, args ...string) jobResult {
 
 	t := recorder.Take()
 	r.served = t.Answered
-	r.refused = int64(t.Problems[refusal]) + int64(r.buyers.refusedOpenings)
+	r.refused = t.Problems[refusal] + int64(r.buyers.refusedOpenings)
 	r.failed = t.Failed() + int64(r.buyers.refusedOpenings)
 	if testing.Verbose() {
 		b.Logf("%v %v: %d served; problems %v; %d openings refused; %d of %d payments finished",
