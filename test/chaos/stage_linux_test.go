@@ -11,7 +11,8 @@ import (
 // stageTimeout only ends a stage that is stuck. It is not a target.
 const stageTimeout = 6 * time.Minute
 
-// stage runs one part of a scenario with a memory limit, and logs each node's peak so far. It ends the test if the part fails or a node is killed.
+// stage runs one part of a scenario with a memory limit, and logs each node's peak so far. It ends the test if the part fails
+// or a node is killed.
 func (c *cluster) stage(name string, do func(context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.withinMemory, stageTimeout)

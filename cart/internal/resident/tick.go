@@ -67,7 +67,7 @@ func (t *Table) tendIdle(first, n int) {
 		case r.freshness != unread:
 		case !t.inUseLocked(r):
 			leftUnread = true
-		case t.Store.Failing():
+		case t.Store.Failing(): // the peers may have a newer state than the standby had
 			t.refreshLocked(r)
 		default:
 			t.refreshFromStoreLocked(r)
