@@ -144,6 +144,8 @@ func figures(t *testing.T) []figure {
 		{"keeps its units for only {7 days}", "cart/checkout", "LatePayment"},
 		{"in a copy that is over {7 days}", "cart/checkout", "LatePayment"},
 		{"get a summary every {10 s}", "internal/engine/overload", "summaryInterval"},
+		{"from the default of {5 s}", "internal/engine/overload", "MaxDelay"},
+		{"get 503 `overloaded` after {5 s}", "internal/engine/overload", "MaxDelay"},
 		{"lost more than {a minute} before", "internal/node", "zoneLossWindow"},
 		{"was idle for {48 hours}", "cart/rules", "RetryWindow"},
 		{"reports progress every {10 s}", "internal/ops/restore", "progressInterval"},
