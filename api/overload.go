@@ -24,14 +24,16 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 			x := exchangeOf(w)
 			mayWait := !s.observer.forwarded // the forwarding node would time out, and try other owners
 			x.shed = !shedder.Admit(endpointOf(r).priorityFor(&x.caller), mayWait)
+			waited := time.Since(x.began)
+			if waited > overload.MaxDelay {
+				renewDeadlines(w, r)
+			}
+
 			if x.shed {
 				s.fail(w, r, errShed)
 				return
 			}
-			x.deferred = time.Since(x.began)
-			if x.deferred > overload.MaxDelay {
-				renewDeadlines(w, r)
-			}
+			x.deferred = waited
 			next.ServeHTTP(w, r)
 		})
 	}
@@ -40,8 +42,8 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 // These are left of a node's timeouts after the longest regular wait in the queue.
 const bodyTimeAfterPause, responseTimeAfterPause = 5 * time.Second, 25 * time.Second
 
-// renewDeadlines is for a request that was queued while the process was suspended. If a deadline cannot be renewed, the
-// read or write reports that.
+// renewDeadlines is for a request that was queued while the process was suspended. If a deadline cannot be renewed, as that
+// of an HTTP/2 stream that has expired, the read or write reports that.
 func renewDeadlines(w http.ResponseWriter, r *http.Request) {
 	controller := http.NewResponseController(w)
 	_ = controller.SetWriteDeadline(time.Now().Add(responseTimeAfterPause))

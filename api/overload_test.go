@@ -133,12 +133,15 @@ func TestOwnersRefusalIsFinal(t *testing.T) {
 	}
 }
 
-// slowShedder admits every request after a wait.
-type slowShedder struct{ wait time.Duration }
+// slowShedder decides about each request after a wait.
+type slowShedder struct {
+	wait    time.Duration
+	refuses bool
+}
 
 func (s *slowShedder) Admit(overload.Priority, bool) bool {
 	time.Sleep(s.wait)
-	return true
+	return !s.refuses
 }
 
 // deadlineRecorder records the deadlines that a handler sets.
@@ -165,15 +168,16 @@ func TestDeadlinesAreRenewedAfterAPause(t *testing.T) {
 		s := open(t, func(o *Options, _ *cart.Options) { o.Shedder = shedder })
 
 		for _, test := range []struct {
-			wait                time.Duration
+			slowShedder
 			body                string
 			wantRead, wantWrite bool
 		}{
-			{time.Second, `{"currency":"EUR"}`, false, false},
-			{pause, `{"currency":"EUR"}`, true, true},
-			{pause, "", false, true},
+			{slowShedder{wait: time.Second}, `{"currency":"EUR"}`, false, false},
+			{slowShedder{wait: pause}, `{"currency":"EUR"}`, true, true},
+			{slowShedder{wait: pause}, "", false, true},
+			{slowShedder{wait: pause, refuses: true}, "", false, true},
 		} {
-			shedder.wait = test.wait
+			*shedder = test.slowShedder
 			r := httptest.NewRequest("POST", "/v1/carts", strings.NewReader(test.body))
 			r.Header.Set("Content-Type", "application/json")
 			w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}

@@ -212,3 +212,19 @@ func TestFailingRereadsSlowDown(t *testing.T) {
 		}
 	})
 }
+
+func TestFailingBatchesOfRereadsAreASecondApart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := loadDuringOutage(t, 40*source.RefreshBatch)
+		u.stored(1)
+		u.outlastUse()
+		u.db.setUnreachable(false)
+
+		const seconds = 20
+		before := u.requests()
+		testutil.Sleep(seconds * time.Second)
+		if got, limit := u.requests()-before, (seconds+1)*source.RefreshBatch; got == 0 || got > limit {
+			t.Errorf("the node asked for carts %d times in %d s, want 1 to %d", got, seconds, limit)
+		}
+	})
+}
