@@ -31,7 +31,7 @@ func (p *parser) money() *rules.Money {
 		case "currency":
 			m.Currency, currency = p.Text(), true
 		default:
-			p.Unknown(name)
+			p.Unknown(name, "amount", "currency")
 		}
 	})
 	if !ok || !amount || !currency {
@@ -204,7 +204,7 @@ func (p *parser) cartPatch() (c rules.Update) {
 		case "metadata":
 			c.Metadata = p.mergePatch()
 		default:
-			p.Unknown(name)
+			p.Unknown(name, "note", "email", "shipping_address", "billing_address", "shipping_option", "metadata")
 		}
 	})
 	return c
@@ -245,7 +245,7 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 				p.detail(name, &describe.Details, allowed)
 			}
 		default:
-			p.Unknown(name)
+			p.Unknown(name, "quantity", "quantity_delta", "metadata", "unit_price", "adjustable", "hold_price")
 		}
 	})
 	priced := describe.UnitPrice != nil

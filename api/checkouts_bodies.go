@@ -130,7 +130,7 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		case "metadata":
 			a.Metadata = p.adjustmentMetadata()
 		default:
-			p.Unknown(name)
+			p.Unknown(name, "type", "label", "amount", "included", "discount_code", "line_item_id", "metadata")
 		}
 	})
 	for _, name := range []string{"type", "label", "amount"} {

@@ -12,11 +12,6 @@ info:
     Start with `POST /v1/carts`, and send the `token` that it returns as `Cart-Token`. Pass each response's
     `Cart-Context` to your next request, and give each write an `Idempotency-Key` so that it is safe to retry. Amounts
     are integers in minor units, such as cents. Errors are RFC 9457 problem details.
-
-    A page or web view on another origin must be listed in `--cors-origin`. That includes an app's own scheme, as in
-    `capacitor://localhost`.
-
-    Any response may have `Cart-Forwarded: true`, which tells a load balancer that another node served the request.
 servers:
   - url: /
     description: The node that serves this document.
@@ -43,7 +38,14 @@ tags:
 
       Otherwise, start a payment attempt before you ask your payment provider for the money. While the attempt is pending,
       its checkout is guaranteed to complete.
-  - {name: node, description: 'Health checks for load balancers, and this document.'}
+  - name: node
+    description: |
+      Health checks for load balancers, and this document.
+
+      A page or web view on another origin must be listed in the node's `--cors-origin`. That includes an app's own scheme,
+      as in `capacitor://localhost`.
+
+      Any response may have `Cart-Forwarded: true`, which tells a load balancer that another node served the request.
 security:
   - CartToken: []
   - Customer: []

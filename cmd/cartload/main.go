@@ -86,11 +86,16 @@ Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in C
 	}
 	root.SetArgs(append([]string{}, withCommand(root, args)...)) // for nil, cobra would read os.Args
 
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(stderr, "cartload: %s\n", strings.ReplaceAll(err.Error(), "\n", " "))
+
+	message := strings.ReplaceAll(err.Error(), "\n", " ")
+	if strings.HasPrefix(message, "unknown ") {
+		message += "; see " + cmd.CommandPath() + " --help"
+	}
+	fmt.Fprintf(stderr, "cartload: %s\n", message)
 	var e *exit
 	if errors.As(err, &e) {
 		return e.code

@@ -125,11 +125,17 @@ func clusterAttrs(n *node.Node) []any {
 }
 
 func banner(w io.Writer, c config, n *node.Node) {
-	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (reference: /openapi.yaml)\n  admin     http://%s/readyz\n"+
-		"  store     %s, with up to %s of carts in memory\n",
-		version(), c.public.scheme(), n.Addr(), n.AdminAddr(), n.StoredIn(), c.memory)
+	public := fmt.Sprintf("%s%s", c.public.scheme(), n.Addr())
+	fmt.Fprintf(w, "cartd %s\n", version())
+	fmt.Fprintf(w, "  API       %s   (reference: %s/docs)\n", public, public)
+	fmt.Fprintf(w, "  admin     http://%s/readyz\n", n.AdminAddr())
+	fmt.Fprintf(w, "  store     %s, with up to %s of carts in memory\n", n.StoredIn(), c.memory)
+
 	if c.shop.Sample != nil {
-		fmt.Fprintf(w, "  shop      built-in sample, for SKUs that start with %s\n", sampleshop.Prefix)
+		if c.public.shopPage {
+			fmt.Fprintf(w, "  shop      %s/   (a sample shop)\n", public)
+		}
+		fmt.Fprintf(w, "  samples   SKUs such as %sMUG, priced only in %s\n", sampleshop.Prefix, sampleshop.Currency)
 	}
 	if n.Region() != nil {
 		self := n.Region().Status().Self

@@ -23,10 +23,15 @@ func TestSuggestions(t *testing.T) {
 		{"serve --data_dir=x", "", "unknown flag: --data_dir; did you mean --data-dir?"},
 		{"serve -listen=:80", "", "unknown shorthand flag: 'l' in -listen=:80; did you mean --listen?"},
 		{"keys add --kye-file x y", "", "unknown flag: --kye-file; did you mean --key-file?"},
-		{"serve --quiet", "", "unknown flag: --quiet"},
+		{"serve --quiet", "", "unknown flag: --quiet; see cartd serve --help"},
+		{"serve --port 80", "", "unknown flag: --port; did you mean --listen?"},
+		{"--dev", "", "unknown flag: --dev; did you mean cartd serve --dev?"},
+		{"start", "", `unknown command "start" for "cartd"; did you mean serve?`},
+		{"start --dev", "", "unknown flag: --dev; did you mean cartd serve --dev?"},
+		{"keys show", "", `unknown command "show" for "cartd keys"; see cartd keys --help`},
 		{"sevre", "", `unknown command "sevre" for "cartd"; did you mean serve?`},
 		{"keys lits", "", `unknown command "lits" for "cartd keys"; did you mean list?`},
-		{"serve serve", "", `unknown command "serve" for "cartd serve"`},
+		{"serve serve", "", `unknown command "serve" for "cartd serve"; see cartd serve --help`},
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), strings.Fields(test.args), []string{test.variable}, &out, &out)

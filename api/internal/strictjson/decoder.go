@@ -202,15 +202,19 @@ func (d *Decoder) name() string {
 func (d *Decoder) Fields(names []string, member func(name string)) bool {
 	return d.Object(func(name string) {
 		if !slices.Contains(names, name) {
-			d.Unknown(name)
+			d.Unknown(name, names...)
 		} else if !d.Null() {
 			member(name)
 		}
 	})
 }
 
-// Unknown stops parsing because of a field that the caller does not define.
-func (d *Decoder) Unknown(name string) { d.malformed("unknown field %q", Truncate(name)) }
+// Unknown stops parsing because of a field that is not among the known ones. Released clients match the start of the
+// message, so the hint must follow it.
+func (d *Decoder) Unknown(name string, known ...string) {
+	name = Truncate(name)
+	d.malformed("unknown field %q%s", name, fieldHint(name, known))
+}
 
 // Truncate shortens client input to 64 bytes and an ellipsis, for quoting in a response.
 func Truncate(s string) string {
