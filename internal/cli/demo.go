@@ -6,25 +6,21 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"cartd/internal/base/loopback"
 	"cartd/internal/base/program"
 	"cartd/internal/demo"
+	"cartd/internal/demo/database"
 	"cartd/web"
 )
 
@@ -40,7 +36,9 @@ func demoCommand() *cobra.Command {
 		Use:   "demo",
 		Short: "Run several regions on this machine, with a web page that shows them",
 		Long: "Run several regions in this process, with realistic latencies between them. A web page shows their carts and lets\n" +
-			"you cut or slow down links and kill nodes. Data is discarded at exit unless --data-dir is set.",
+			"you cut or slow down links and kill nodes. Data is discarded at exit unless --data-dir is set.\n\n" +
+			"With --database-url, the nodes are stateless. The demo creates a database for each region on that server, and drops\n" +
+			"them when it stops. It changes nothing in the database that the URL names.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.check(cmd.Flags().Changed); err != nil {
@@ -82,7 +80,17 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	log := slog.New(slog.NewTextHandler(file, nil))
-	cluster, err := startDemo(cmd.Context(), c, log)
+
+	var databases *database.Set
+	if c.server != nil {
+		databases, err = createDemoDatabases(cmd.Context(), cmd.OutOrStdout(), c)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, databases.Drop()) }()
+	}
+
+	cluster, err := startDemo(cmd.Context(), c, databases, log)
 	switch {
 	case err != nil && cmd.Context().Err() != nil:
 		return nil // interrupted during startup
@@ -119,10 +127,34 @@ func openDemoLog(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, "demo.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 }
 
-func startDemo(ctx context.Context, c demoConfig, log *slog.Logger) (*demo.Cluster, error) {
+// createDemoDatabases checks the server and creates the regions' databases. It prints their names at once, in case the demo
+// is killed before it is ready.
+func createDemoDatabases(ctx context.Context, w io.Writer, c demoConfig) (*database.Set, error) {
+	if err := c.server.Check(ctx, len(c.regions)*c.nodes); err != nil {
+		return nil, fmt.Errorf("--database-url: %w", err)
+	}
+
+	leftovers, err := c.server.Leftovers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("--database-url: %w", err)
+	}
+	if len(leftovers) > 0 {
+		fmt.Fprintf(w, "\n  An earlier demo has left databases on this server. Unless it is still running, remove them with:\n  %s\n",
+			c.server.DropCommand(leftovers))
+	}
+
+	databases, err := c.server.Create(demoRegionNames(c.regions))
+	if err != nil {
+		return nil, fmt.Errorf("--database-url: %w", err)
+	}
+	fmt.Fprintf(w, "\n  Created these databases, and will drop them at exit: %s\n", strings.Join(databases.Names(), ", "))
+	return databases, nil
+}
+
+func startDemo(ctx context.Context, c demoConfig, databases *database.Set, log *slog.Logger) (*demo.Cluster, error) {
 	o := demo.Options{
 		Regions: c.regions, Nodes: c.nodes, Latency: c.latency, Loss: c.loss, Seed: c.seed, DataDir: c.dataDir,
-		Rate: demoRate, Reads: demoReads, Log: log,
+		Databases: databases, Rate: demoRate, Reads: demoReads, Log: log,
 	}
 	if c.noLoad {
 		o.Rate = 0
@@ -170,103 +202,10 @@ func demoBanner(w io.Writer, c demoConfig, cluster *demo.Cluster, url, log strin
 	for _, region := range regions {
 		fmt.Fprintf(&b, "  API in %s    %s%s\n", region, url, cluster.APIPath(region))
 	}
+	fmt.Fprintf(&b, "  reference    %s/docs\n", url)
 
 	fmt.Fprintf(&b, "\n  %s: %d nodes each, ready in %.1f s; they log to %s\n", strings.Join(regions, ", "), c.nodes, took.Seconds(), log)
 	fmt.Fprintf(w, "%s  Press Ctrl-C to stop.\n\n", &b)
-}
-
-// demoConfig holds the flags of cartd demo.
-type demoConfig struct {
-	regionNames string
-	regions     []demo.Region
-	nodes       int
-	latency     time.Duration
-	loss        float64
-	seed        uint64
-	port        int
-	hosts       loopback.Hosts
-	noLoad      bool
-	dataDir     string
-	open        bool
-}
-
-// maxDemoNodes limits the nodes per region, because all nodes of the demo share one machine.
-const maxDemoNodes = 5
-
-func (c *demoConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("number of regions, 1 to %d, or a list of names from %s",
-		len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
-	f.IntVar(&c.nodes, "nodes-per-region", 2, fmt.Sprintf("nodes in each region, 1 to %d", maxDemoNodes))
-	f.DurationVar(&c.latency, "latency", 0, "round-trip time between regions, up to 1s (default: realistic for their locations)")
-	f.Float64Var(&c.loss, "loss", 0, "fraction of packets lost between regions, 0 to 0.5")
-	f.Uint64Var(&c.seed, "seed", 0, "seed for latencies, packet loss and load (default: random)")
-	f.IntVar(&c.port, "port", 8080, "port of the page on 127.0.0.1; 0 picks a free one")
-	devHostFlag(f, &c.hosts, "the page accepts")
-	f.BoolVar(&c.noLoad, "no-load", false, "start without background shoppers")
-	f.BoolVar(&c.open, "open", false, "open the page in a browser")
-	f.StringVar(&c.dataDir, dataDirFlag, "", "directory that keeps the carts between runs (default: they are discarded)")
-}
-
-func demoRegionNames(regions []demo.Region) (names []string) {
-	for _, r := range regions {
-		names = append(names, r.Name)
-	}
-	return names
-}
-
-// check validates the flags, and picks a random seed unless --seed is set.
-func (c *demoConfig) check(given func(flag string) bool) error {
-	switch {
-	case c.nodes < 1 || c.nodes > maxDemoNodes:
-		return fmt.Errorf("--nodes-per-region is %d; it must be 1 to %d", c.nodes, maxDemoNodes)
-	case c.latency < 0 || c.latency > time.Second:
-		return fmt.Errorf("--latency is %v; it must be 0 to 1s", c.latency)
-	case !(c.loss >= 0 && c.loss <= 0.5):
-		return fmt.Errorf("--loss is %v; it must be 0 to 0.5", c.loss)
-	case c.port < 0 || c.port > 65535:
-		return fmt.Errorf("--port is %d; it must be 0 to 65535", c.port)
-	case given(dataDirFlag) && c.dataDir == "":
-		return errNoDataDir
-	}
-	if err := c.hosts.Check(); err != nil {
-		return fmt.Errorf("--dev-host is %w", err)
-	}
-	if !given("latency") {
-		c.latency = -1
-	}
-	if !given("seed") {
-		c.seed = uint64(rand.Uint32())
-	}
-	if err := c.chooseRegions(); err != nil {
-		return err
-	}
-	if c.nodes*len(c.regions) < 2 {
-		return errors.New("--nodes-per-region 1 needs a second region, because two nodes must hold each write")
-	}
-	return nil
-}
-
-// chooseRegions parses --regions, which is either a count or a list of names, into c.regions.
-func (c *demoConfig) chooseRegions() error {
-	if n, err := strconv.Atoi(c.regionNames); err == nil {
-		if n < 1 || n > len(demo.Regions) {
-			return fmt.Errorf("--regions is %d; it must be 1 to %d", n, len(demo.Regions))
-		}
-		c.regions = demo.Regions[:n]
-		return nil
-	}
-	c.regions = nil
-	for name := range strings.SplitSeq(c.regionNames, ",") {
-		i := slices.Index(demoRegionNames(demo.Regions), strings.TrimSpace(name))
-		if i < 0 {
-			return fmt.Errorf("--regions has the unknown region %q; choose from %s", name, strings.Join(demoRegionNames(demo.Regions), ", "))
-		}
-		if slices.Contains(c.regions, demo.Regions[i]) {
-			return fmt.Errorf("--regions has %s twice", name)
-		}
-		c.regions = append(c.regions, demo.Regions[i])
-	}
-	return nil
 }
 
 // openBrowser opens url in the system's default browser, without waiting for the browser to exit.

@@ -22,6 +22,9 @@ func TestDemoRejectsInvalidFlags(t *testing.T) {
 		{"--loss NaN", "--loss is NaN"},
 		{"--port 65536", "--port is 65536"},
 		{"--data-dir=", "--data-dir must not be empty"},
+		{"--data-dir d --database-url postgres://127.0.0.1:1/shop", "--data-dir and --database-url contradict each other"},
+		{"--database-url=", "--database-url is not a URL"},
+		{"--database-url postgres://127.0.0.1:1,127.0.0.1:2/shop", "several servers"},
 		{"--rate 7", "unknown flag"},
 		{"now", "unknown command"},
 	} {

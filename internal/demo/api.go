@@ -25,10 +25,13 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 	})
 	mux.HandleFunc("PATCH /demo/regions/{region}", c.patchRegion)
 	mux.HandleFunc("PATCH /demo/nodes/{node}", c.patchNode)
+	mux.HandleFunc("PATCH /demo/stores/{store}", c.patchStore)
 	mux.HandleFunc("PATCH /demo/load", c.patchLoad)
 	mux.HandleFunc("PATCH /demo/shop", c.patchShop)
 	mux.HandleFunc("GET /demo/events", c.events)
 	mux.HandleFunc("GET /demo/carts/{cart}/history", c.getHistory)
+	mux.HandleFunc("GET /demo/carts/{cart}/writes/{write}", c.getWrite)
+	c.handleReference(mux)
 	proxy := c.proxy()
 	mux.Handle(nodesPath+"{node}/v1/", proxy)
 	mux.Handle(nodesPath+"{node}/readyz", proxy)
@@ -58,7 +61,7 @@ func (c *Cluster) proxy() http.Handler {
 		w.Header().Set("Retry-After", "1")
 		writeProblem(w, r, http.StatusServiceUnavailable, "node-down", "The node is not responding", detail)
 	}
-	proxy := &httputil.ReverseProxy{
+	proxy := c.recording(&httputil.ReverseProxy{
 		Transport:     c.client,
 		FlushInterval: -1,
 		Rewrite: func(r *httputil.ProxyRequest) {
@@ -68,9 +71,10 @@ func (c *Cluster) proxy() http.Handler {
 			r.Out.URL.RawPath = strings.TrimPrefix(r.Out.URL.RawPath, nodesPath+name)
 			r.SetURL(base)
 		},
-		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) { down(w, r, err.Error()) },
-		ErrorLog:     discard,
-	}
+		ErrorHandler:   func(w http.ResponseWriter, r *http.Request, err error) { down(w, r, err.Error()) },
+		ErrorLog:       discard,
+		ModifyResponse: noteResponse,
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := c.node(r.PathValue("node"))
 		if n == nil {
@@ -81,7 +85,6 @@ func (c *Cluster) proxy() http.Handler {
 			down(w, r, fmt.Sprintf("%s is %s", n.name, life))
 			return
 		}
-		c.keepHistory(r)
 		proxy.ServeHTTP(w, r)
 	})
 }

@@ -20,6 +20,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/gossip"
 	"cartd/internal/base/retry"
+	"cartd/internal/demo/database"
 	"cartd/internal/demo/history"
 	"cartd/internal/demo/load"
 	"cartd/internal/demo/network"
@@ -34,6 +35,8 @@ type Options struct {
 	Loss    float64       // fraction of packets lost between regions
 	Seed    uint64
 	DataDir string // holds a directory per node, the ledger and the customer key
+
+	Databases *database.Set // one for each region; if nil, each node has its own SQLite store
 
 	Rate  float64 // background load in requests per second; 0 disables it
 	Reads float64 // fraction of background requests that are reads

@@ -88,8 +88,10 @@ func (l *linkChange) apply(to *network.Link, configured network.Link) {
 	}
 }
 
-// heal restores all links to their initial settings.
+// heal starts all stopped databases, and restores all links to their initial settings.
 func (c *Cluster) heal() {
+	c.startDatabases()
+
 	c.faults.Lock()
 	defer c.faults.Unlock()
 	for _, from := range c.nodes {

@@ -5,12 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"sync"
-	"sync/atomic"
 
 	"cartd/cart"
-	"cartd/cart/store"
 	"cartd/gossip/replication"
 	"cartd/internal/demo/network"
 	"cartd/internal/node"
@@ -47,7 +44,7 @@ type machine struct {
 	life    Life
 	process *node.Node // nil while the node is starting or killed
 	host    *network.Host
-	store   *killableStore
+	storage *storage
 	ended   chan struct{} // closed once the latest process has completely stopped
 }
 
@@ -71,19 +68,26 @@ func (n *machine) status() (Life, *node.Node) {
 
 // start starts a node process that joins the given local and WAN addresses.
 func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
-	host, db := c.network.Host(n.name, n.address), new(killableStore)
+	storage, err := c.openStorage(ctx, n)
+	if err != nil {
+		return fmt.Errorf("%s: %w", n.name, err)
+	}
+
+	c.history.Starting(n.name)
+	host := c.network.Host(n.name, n.address)
 	n.mu.Lock()
 	n.life = Running
 	n.host = host
-	n.store = db
+	n.storage = storage
 	n.ended = make(chan struct{})
 	n.mu.Unlock()
+
 	config := node.Defaults()
 	config.Listen = n.at(apiPort)
 	config.AdminListen = n.at(adminPort)
 	config.Dev = true
 	config.Public.MaxQueueDelay = 0 // the nodes share a process, so each would take the others' load for its own
-	config.DataDir = filepath.Join(c.options.DataDir, n.name)
+	storage.configure(&config)
 	config.Customers.Key = c.customers
 	c.shop.configure(&config.Shop)
 	cluster := &config.Cluster
@@ -97,19 +101,23 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config.Hooks = node.Hooks{
 		Ledger:     c.ledgerOf(n.region),
 		Network:    host,
-		Store:      db.wrap,
+		Store:      storage.store.wrap,
 		Replicator: func(next *replication.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
 		Carts:      func(next replication.Carts) replication.Carts { return c.history.Carts(n.name, next) },
 	}
+
 	p, err := node.Start(ctx, config, c.options.Log.With("node", n.name))
 	if err != nil {
 		host.Kill()
+		err = errors.Join(err, storage.close())
 		close(n.ended)
 		n.mu.Lock()
 		n.life = Killed
 		n.mu.Unlock()
 		return fmt.Errorf("%s: %w", n.name, err)
 	}
+
+	c.history.Started(n.name, p.Region().Status().Self.Start)
 	n.mu.Lock()
 	n.process = p
 	n.mu.Unlock()
@@ -127,7 +135,7 @@ func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 	case to == life:
 		return nil
 	case to == Killed:
-		n.kill()
+		n.kill(c)
 		return nil
 	case life == Killed:
 		select {
@@ -162,18 +170,24 @@ func (n *machine) resume() {
 
 // kill simulates SIGKILL: the process immediately loses its network and can no longer commit. Its goroutines are shut
 // down in the background, and n.ended is closed when they are gone.
-func (n *machine) kill() {
+func (n *machine) kill(c *Cluster) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
+	n.storage.kill()
 	n.host.Kill()
-	n.store.dead.Store(true)
+	c.history.Killed(n.name)
 	n.life = Killed
-	p, ended := n.process, n.ended
+
+	p, storage, ended := n.process, n.storage, n.ended
 	n.process = nil
 	go func() {
 		defer close(ended)
 		_ = p.Region().Close() // the network is gone, so peers are not notified
 		_ = p.Stop()           // expected to fail, since a killed process must not save
+		if err := storage.close(); err != nil {
+			c.options.Log.Error("cannot remove the files of a killed node", "node", n.name, "error", err)
+		}
 	}()
 }
 
@@ -183,55 +197,15 @@ func (n *machine) stop() error {
 	n.changes.Lock()
 	defer n.changes.Unlock()
 	n.mu.Lock()
-	p, host, ended := n.process, n.host, n.ended
+	p, host, storage, ended := n.process, n.host, n.storage, n.ended
 	n.life, n.process = Killed, nil
 	n.mu.Unlock()
 	if p == nil {
 		<-ended
 		return nil
 	}
-	err := errors.Join(p.Region().Close(), p.Stop())
+	err := errors.Join(p.Region().Close(), p.Stop(), storage.close())
 	host.Kill()
 	close(ended)
 	return err
-}
-
-var errDead = errors.New("the process was killed")
-
-// killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
-type killableStore struct {
-	store.Store
-	timers store.PurgeTimerStore
-	dead   atomic.Bool
-}
-
-var _ store.PurgeTimerStore = (*killableStore)(nil)
-
-func (m *killableStore) wrap(s store.Store) store.Store {
-	m.Store, m.timers = s, s.(store.PurgeTimerStore) // the demo uses only SQLite stores, which implement it
-	return m
-}
-
-// Unwrap returns the wrapped store, so that [store.As] can find its capabilities.
-func (m *killableStore) Unwrap() store.Store { return m.Store }
-
-// Commit commits the changes, or fails permanently if the process has been killed.
-func (m *killableStore) Commit(ctx context.Context, changes []store.Change) error {
-	if m.dead.Load() {
-		return errDead
-	}
-	return m.Store.Commit(ctx, changes)
-}
-
-// PurgeTimers reads from the wrapped store. It completes [store.PurgeTimerStore].
-func (m *killableStore) PurgeTimers(ctx context.Context) ([]byte, error) {
-	return m.timers.PurgeTimers(ctx)
-}
-
-// PutPurgeTimers fails if the process has been killed, because the service also saves its timers while it stops.
-func (m *killableStore) PutPurgeTimers(ctx context.Context, timers []byte) error {
-	if m.dead.Load() {
-		return errDead
-	}
-	return m.timers.PutPurgeTimers(ctx, timers)
 }

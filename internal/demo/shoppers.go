@@ -22,8 +22,8 @@ func (c *Cluster) startLoad() (*load.Load, error) {
 	})
 }
 
-// Audit heals all links, resumes paused nodes and stops the shoppers. It then checks that all acknowledged writes are
-// present, retrying until ctx ends.
+// Audit starts stopped databases, heals all links, resumes paused nodes and stops the shoppers. It then checks that all
+// acknowledged writes are present, retrying until ctx ends.
 func (c *Cluster) Audit(ctx context.Context) load.Verdict {
 	c.heal()
 	for _, n := range c.nodes {

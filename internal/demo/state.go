@@ -16,6 +16,7 @@ type State struct {
 	Regions []RegionState `json:"regions"`
 	Nodes   []NodeState   `json:"nodes"`
 	Links   []LinkState   `json:"links"` // both directions between any two regions, and between any two nodes of a region
+	Stores  []StoreState  `json:"stores"`
 	Load    load.State    `json:"load"`
 	Shop    ShopState     `json:"shop"`
 	Process ProcessState  `json:"process"`
@@ -78,6 +79,7 @@ func (c *Cluster) state() *State {
 		Process: processState(),
 	}
 	seen := make(map[*machine]gossip.NodeStatus)
+	unsaved := make(map[*machine]int)
 	for _, n := range c.nodes {
 		life, process := n.status()
 		ns := NodeState{Name: n.name, Region: n.region, State: life}
@@ -85,11 +87,13 @@ func (c *Cluster) state() *State {
 			status := process.Region().Status()
 			carts := process.Service().Stats()
 			seen[n] = status
+			unsaved[n] = carts.Unsaved
 			ns.Ready, ns.Bridge = life == Running && process.Ready(), status.Self.Bridge
 			ns.Carts, ns.Memory = carts.Resident, carts.Memory
 		}
 		s.Nodes = append(s.Nodes, ns)
 	}
+	s.Stores = c.storeStates(unsaved)
 	for _, r := range c.options.Regions {
 		here := c.nodesOf(r.Name)
 		rs := RegionState{Name: r.Name, Title: r.Title, Place: r.Place, Letter: r.Letter, Cuts: c.cuts.of(r.Name)}

@@ -18,6 +18,12 @@
 // between. For each line it gives the quantity before and after, the reason, and the quantity that last-writer-wins on
 // the whole cart would give.
 //
+// # Following a write
+//
+// For the latest writes that shoppers have requested ([Recorder.Editing]), the recorder also traces each arrival, the
+// first acknowledgement, the response, the first commit to each store ([Recorder.Committed]) and the death of each
+// holder. [Recorder.Write] lists these steps with the copies that existed after each, and the steps that are still open.
+//
 // # Limits
 //
 // An event that only its author has is not reported yet, because no node shows it and it may still be lost. Deltas

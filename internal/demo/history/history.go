@@ -11,6 +11,8 @@ type History struct {
 	Lines   []Line  `json:"lines"`  // in the order they were first added, including removed lines
 	// Receipt describes the most recent concurrent changes in different regions. It is nil if there were none.
 	Receipt *Receipt `json:"receipt"`
+	// LastWrite is the latest write in any region that [Recorder.Write] can follow, or nil.
+	LastWrite *WriteRef `json:"last_write"`
 }
 
 // Event is the effect of one command on one line or on the whole cart. Its ID is REPLICA:SEQ. If a command touched

@@ -1,6 +1,9 @@
 package history
 
 import (
+	"context"
+	"time"
+
 	"cartd/cart"
 	"cartd/gossip/replication"
 	"cartd/internal/base/lookup"
@@ -21,7 +24,15 @@ type replicator struct {
 
 func (p *replicator) Replicate(id [16]byte, delta []byte, held func(holder uint64)) {
 	p.recorder.authored(p.node, id, delta)
-	p.Core.Replicate(id, delta, held)
+	p.Core.Replicate(id, delta, p.recorder.acknowledging(p.node, id, delta, held))
+}
+
+func (p *replicator) Spread(id [16]byte, state []byte, held func(holder uint64)) {
+	p.Core.Spread(id, state, p.recorder.acknowledging(p.node, id, state, held))
+}
+
+func (p *replicator) Cross(id [16]byte, delta []byte, durable bool, held func(holder uint64)) {
+	p.Core.Cross(id, delta, durable, p.recorder.acknowledging(p.node, id, delta, held))
 }
 
 func (p *replicator) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool)) {
@@ -48,7 +59,7 @@ func (p *replicator) AskRegionsAhead(id [16]byte, reply func(lookup.Result)) (as
 func (p *replicator) recordingResult(id [16]byte, next func(lookup.Result)) func(lookup.Result) {
 	return func(r lookup.Result) {
 		for _, payload := range r.Payloads {
-			p.recorder.arrived(p.node, id, payload)
+			p.recorder.arrived(arrival{node: p.node, at: time.Now()}, id, payload)
 		}
 		next(r)
 	}
@@ -58,7 +69,7 @@ func (p *replicator) recordingResult(id [16]byte, next func(lookup.Result)) func
 func (p *replicator) recording(id [16]byte, answer func([][]byte, bool)) func([][]byte, bool) {
 	return func(payloads [][]byte, complete bool) {
 		for _, payload := range payloads {
-			p.recorder.arrived(p.node, id, payload)
+			p.recorder.arrived(arrival{node: p.node, at: time.Now()}, id, payload)
 		}
 		answer(payloads, complete)
 	}
@@ -76,17 +87,24 @@ type carts struct {
 }
 
 func (c *carts) Deliver(from uint64, id [16]byte, payload []byte) (held, lacks bool) {
+	a := arrival{node: c.node, at: time.Now(), peer: from}
 	held, lacks = c.Carts.Deliver(from, id, payload)
 	if held {
-		c.recorder.arrived(c.node, id, payload)
+		c.recorder.arrived(a, id, payload)
 	}
 	return held, lacks
 }
 
 func (c *carts) Arrive(region string, durable bool, id [16]byte, payload []byte) (held, lacks bool) {
+	a := arrival{node: c.node, at: time.Now(), region: region}
 	held, lacks = c.Carts.Arrive(region, durable, id, payload)
 	if held {
-		c.recorder.arrived(c.node, id, payload)
+		c.recorder.arrived(a, id, payload)
 	}
 	return held, lacks
+}
+
+func (c *carts) State(ctx context.Context, id [16]byte) (payload []byte, held func(holder uint64), err error) {
+	payload, held, err = c.Carts.State(ctx, id)
+	return payload, c.recorder.acknowledging(c.node, id, payload, held), err
 }

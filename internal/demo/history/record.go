@@ -19,6 +19,9 @@ type record struct {
 	nodes    map[string]*node
 	kept     bool   // the page has requested this cart
 	used     uint64 // Recorder.clock at the last request for the cart, or at its creation
+
+	traces  []*trace       // of the latest writes that shoppers requested, oldest first
+	editing map[string]int // for each region, the shoppers' edits that have no response yet
 }
 
 // request holds the delta that one API request created.
@@ -76,6 +79,10 @@ func (r *record) authored(name, region string, at time.Time, d *crdt.Delta) {
 	})
 	r.known = r.known.Join(d.VV)
 	n.join(d)
+
+	if r.editing[region] > 0 && !d.Erased {
+		r.beginTrace(&r.requests[len(r.requests)-1])
+	}
 }
 
 // arrived records that the named node received a delta from another node.

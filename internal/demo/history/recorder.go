@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -24,6 +25,7 @@ const (
 type Options struct {
 	Regions map[string]string // maps a node name to its region
 	Places  map[string]string // maps a region to its name in a sentence, such as "the United States"
+	Stores  map[string]string // maps a node name to its store, which has the name of its region if it is shared, and else of the node
 	// States returns the cart's full state on each running node, by node name, encoded as by cart.Service.State. The
 	// recorder uses it for carts that it did not record from their creation. An empty map means that the cart does not
 	// exist.
@@ -35,14 +37,16 @@ type Options struct {
 type Recorder struct {
 	options Options
 
-	mu    sync.Mutex
-	carts map[rules.ID]*record
-	clock uint64 // logical clock for least-recently-used eviction
+	mu     sync.Mutex
+	carts  map[rules.ID]*record
+	clock  uint64            // logical clock for least-recently-used eviction
+	starts map[string]uint64 // the start id of each node's latest process
+	killed map[string]bool   // the nodes whose latest process was killed; its goroutines may still run
 }
 
 // New returns an empty recorder.
 func New(o Options) *Recorder {
-	return &Recorder{options: o, carts: make(map[rules.ID]*record)}
+	return &Recorder{options: o, carts: make(map[rules.ID]*record), starts: make(map[string]uint64), killed: make(map[string]bool)}
 }
 
 // authored records a delta that a node has just created, before any other node has it.
@@ -50,6 +54,9 @@ func (r *Recorder) authored(node string, id rules.ID, delta []byte) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.killed[node] {
+		return
+	}
 	c := r.carts[id]
 	if c != nil && !c.kept && len(c.requests) == maxUnrequested {
 		delete(r.carts, id)
@@ -72,15 +79,30 @@ func (r *Recorder) authored(node string, id rules.ID, delta []byte) {
 	}
 }
 
+// arrival says when and how a payload reached a node. It has neither a peer nor a region if the node fetched the payload.
+type arrival struct {
+	node   string
+	at     time.Time
+	peer   uint64 // the start id of a sender in the node's region
+	region string // of any other sender
+}
+
 // arrived records a payload, either a delta or a whole state, that a node accepted from another node.
-func (r *Recorder) arrived(node string, id rules.ID, payload []byte) {
+func (r *Recorder) arrived(a arrival, id rules.ID, payload []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c := r.carts[id]; c != nil {
-		if d, err := crdt.DecodeDelta(payload); err == nil {
-			c.arrived(node, r.options.Regions[node], time.Now(), d)
-		}
+
+	c := r.carts[id]
+	if c == nil || r.killed[a.node] {
+		return
 	}
+	d, err := crdt.DecodeDelta(payload)
+	if err != nil {
+		return
+	}
+
+	c.arrived(a.node, r.options.Regions[a.node], a.at, d)
+	c.traceArrival(hop{at: a.at, node: a.node, from: cmp.Or(a.region, r.nodeOfLocked(a.peer))}, d)
 }
 
 // Keep marks a cart's history as needed. Call it before each request from the page that names a cart, because the
@@ -144,7 +166,7 @@ func (r *Recorder) states(ctx context.Context, id rules.ID) (map[string]*crdt.St
 func (r *Recorder) insertLocked(id rules.ID, kept bool) *record {
 	c := r.carts[id]
 	if c == nil {
-		c = &record{nodes: make(map[string]*node)}
+		c = &record{nodes: make(map[string]*node), editing: make(map[string]int)}
 	}
 	delete(r.carts, id)
 	limit := maxRecent
@@ -190,6 +212,10 @@ func (r *Recorder) History(ctx context.Context, id rules.ID, region string) (*Hi
 			return nil, err
 		}
 		r.mu.Lock()
+		var lastWrite *WriteRef
+		if len(c.traces) > 0 {
+			lastWrite = new(c.traces[len(c.traces)-1].ref(r.options))
+		}
 		c = c.copy()
 		r.mu.Unlock()
 		if region != "" {
@@ -201,6 +227,7 @@ func (r *Recorder) History(ctx context.Context, id rules.ID, region string) (*Hi
 		}
 		// A missing event was written before recording started and has only now arrived. Reload the start state once.
 		if h, whole := c.history(id, r.options); whole || again {
+			h.LastWrite = lastWrite
 			return h, nil
 		}
 	}

@@ -202,7 +202,7 @@ func (tl *timeline) complete(q *request, steps []*step) {
 	slices.SortStableFunc(steps, func(a, b *step) int { return a.dot.Compare(b.dot) })
 	for i, s := range steps {
 		s.request = q
-		s.id = fmt.Sprintf("%x:%d", uint64(s.dot.Replica), s.dot.Seq)
+		s.id = dotID(s.dot)
 		if i > 0 && steps[i-1].dot == s.dot {
 			n := 1
 			for i-n > 0 && steps[i-n-1].dot == s.dot {

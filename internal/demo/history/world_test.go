@@ -144,7 +144,7 @@ func (w *world) send(from, to string) {
 	for _, msg := range w.sent {
 		if msg.from != to && (from == "" || msg.from == from) {
 			w.nodes[to].apply(w.t, msg.delta)
-			w.recorder.arrived(to, w.id, crdt.AppendDelta(nil, msg.delta))
+			w.recorder.arrived(arrival{node: to, at: time.Now()}, w.id, crdt.AppendDelta(nil, msg.delta))
 		}
 	}
 }
