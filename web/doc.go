@@ -33,5 +33,6 @@
 //
 // lib/demo.js also reports and controls the state of regions, nodes and links. The map and load views display that
 // state, and play.js uses it to run the scenarios in tour.js. The race view buys the sample shop's limited product
-// with a separate cart in each region (shop/race.js).
+// with a separate cart in each region (shop/race.js). lib/write.js reads the observed steps of one write, which the map
+// (views/write.js) and the guide's experiment (shop/experiment.js) show.
 package web

@@ -20,6 +20,7 @@ import (
 	"cartd/internal/sampleshop"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
 
@@ -48,6 +49,23 @@ func TestPage(t *testing.T) {
 			runTests(t, server.name, "CARTD_URL="+url, "CHROMIUM="+chromium, "CATALOG="+changing)
 		})
 	}
+}
+
+func TestFollowAWrite(t *testing.T) {
+	cartd, _ := harness.Build(t)
+	chromium := "CHROMIUM=" + findChromium(t)
+	readSources(t)
+	demo := func(t *testing.T, args ...string) (url string) {
+		return start(t, cartd, append([]string{"demo", "--port", "0", "--seed", "7", "--no-load"}, args...)...)
+	}
+
+	t.Run("sqlite", func(t *testing.T) {
+		runTests(t, "follow", chromium, "CARTD_URL="+demo(t), "SINGLE_NODES_URL="+demo(t, "--regions", "2", "--nodes-per-region", "1"))
+	})
+	t.Run("postgresql", func(t *testing.T) {
+		_, url := pgtest.StartOnTCP(t)
+		runTests(t, "follow", chromium, "CARTD_URL="+demo(t, "--database-url", url), "PSQL_DIR="+pgtest.Programs(t))
+	})
 }
 
 func TestBackOffice(t *testing.T) {

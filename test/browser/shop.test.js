@@ -210,15 +210,15 @@ inBrowser('the guide ends the sale and takes the back end down, and a phone foll
   await chapter.waitFor({ state: 'detached' });
 });
 
-inBrowser('on a phone, the guide switches to the region that it names, and leads on to prices', phone, async (page) => {
+inBrowser('on a phone, the guide switches to the region that it names, and leads on to killing a node', phone, async (page) => {
   await open(page);
-  for (const [name, title] of [['Cut Europe off', eu], ['Remove the mug in Europe', eu], ['Add a mug in the United States', us], ['Connect Europe again', eu], ['Next: prices', eu]]) {
+  for (const [name, title] of [['Cut Europe off', eu], ['Remove the mug in Europe', eu], ['Add a mug in the United States', us], ['Connect Europe again', eu], ['Next: kill a node', eu]]) {
     const button = guide(page).getByRole('button', { name });
     await button.waitFor();
     await expectShown(page, title);
     await button.click();
   }
-  await page.getByRole('group', { name: 'Prices and totals' }).getByRole('button', { name: 'End the sale' }).waitFor();
+  await page.getByRole('group', { name: 'Kill a node' }).getByRole('button', { name: 'Add headphones in Europe' }).waitFor();
 });
 
 inBrowser('a product that is added while the back end is down gets its price afterward', desktop, async (page) => {

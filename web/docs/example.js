@@ -47,7 +47,8 @@ export function exampleOf(spec, path, method) {
   const operation = spec.paths[path][method];
   const required = [...(spec.paths[path].parameters ?? []), ...(operation.parameters ?? [])].map((each) => resolve(spec, each)).filter(({ required }) => required);
   const query = required.filter((each) => each.in === 'query').map((each) => `${each.name}=${sampleOf(spec, each) ?? `$${each.name}`}`).join('&');
-  const url = location.origin + path.replace(/\{(\w+)\}/g, '$$$1') + (query && `?${query}`);
+  const base = spec.servers[0].url.replace(/\/$/, ''); // In the demo, each node has a path of its own.
+  const url = location.origin + base + path.replace(/\{(\w+)\}/g, '$$$1') + (query && `?${query}`);
   const headers = [
     ...Object.keys((operation.security ?? spec.security)[0] ?? {}).map((scheme) => credentials[scheme]).filter(Boolean),
     ...required.filter((each) => each.in === 'header').map(({ name }) => `${name}: $${name.toLowerCase().replaceAll('-', '_')}`),

@@ -38,6 +38,14 @@ import { sale } from './catalog.js';
  * @property {number} bytes_per_second
  * @property {number} backlog_bytes
  *
+ * @typedef {object} Store a region's database, or a node's SQLite store
+ * @property {string} name that of its region or node
+ * @property {string} region
+ * @property {'postgresql' | 'sqlite'} kind
+ * @property {boolean} stopped
+ * @property {number} unsaved_carts
+ * @property {string} [psql] the start of a command that connects to the database
+ *
  * @typedef {object} Load
  * @property {number} rate the target requests per second
  * @property {number} reads the fraction of requests that are reads
@@ -56,7 +64,7 @@ import { sale } from './catalog.js';
  *
  * @typedef {{ sale: boolean, down: boolean, limit: number }} BackEnd the sample shop's back end; `limit` is its limited product's sales limit
  *
- * @typedef {{ seed: number, uptime_seconds: number, regions: Region[], nodes: Node[], links: Link[], load: Load, shop: BackEnd }} State
+ * @typedef {{ seed: number, uptime_seconds: number, regions: Region[], nodes: Node[], links: Link[], stores: Store[], load: Load, shop: BackEnd }} State
  *
  * @typedef {object} CartEvent
  * @property {string} node
@@ -151,11 +159,14 @@ async function change(method, path, body) {
 /** Updates links. Fields that a change omits keep their values. */
 export const changeLinks = (/** @type {LinkChange[]} */ links) => change('PATCH', 'links', { links });
 
-/** Clears all link faults. */
+/** Clears all link faults, and starts stopped databases. */
 export const heal = () => change('POST', 'heal');
 
 /** Kills, pauses or starts a node. A killed node loses its memory. */
 export const changeNode = (/** @type {string} */ node, /** @type {NodeState} */ state) => change('PATCH', `nodes/${node}`, { state });
+
+/** Stops or starts a region's database. */
+export const changeStore = (/** @type {string} */ region, /** @type {boolean} */ stopped) => change('PATCH', `stores/${region}`, { stopped });
 
 /** Sets the background load's request rate and fraction of reads. A rate of 0 stops it. */
 export const changeLoad = (/** @type {Partial<Pick<Load, 'rate' | 'reads'>>} */ load) => change('PATCH', 'load', load);
@@ -171,6 +182,9 @@ export const cutOff = (/** @type {string} */ region, cut = true) => change('PATC
 
 /** Returns the region with the given name, which must exist. */
 export const regionOf = (/** @type {string} */ name) => /** @type {Region} */ (state.peek()?.regions.find((region) => region.name === name));
+
+/** Returns the database of a region, or the SQLite store of a node. The demo has only one of these kinds. */
+export const storeOf = (/** @type {string} */ name) => state.value?.stores.find((store) => store.name === name);
 
 /** Reports whether a region was explicitly cut off. It is false if only all other regions were. */
 export const isCutOff = (/** @type {string} */ region) => state.value?.regions.find(({ name }) => name === region)?.cuts.at(-1)?.until === null;

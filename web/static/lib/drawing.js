@@ -1,5 +1,5 @@
 // @ts-check
-// Draws the network. Each region, node and link opens a menu of faults to inject.
+// Draws the network. Each region, node, database and link opens a menu of faults to inject.
 import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { signal, useSignal } from '../vendor/signals.js';
@@ -7,25 +7,28 @@ import { hue } from './badge.js';
 import { isCutOff } from './demo.js';
 import { actionsOn, pairs } from './faults.js';
 import { bytes, duration } from './format.js';
-import { lane, layout } from './geometry.js';
+import { lane, layout, storeKey } from './geometry.js';
+import { StepMarks, storeLabel, Stores } from './marks.js';
 
 /** @import { ComponentChildren } from '../vendor/preact.js' */
-/** @import { Link, Node, Region, State } from './demo.js' */
+/** @import { Link, Node, Region, State, Store } from './demo.js' */
 /** @import { Pair } from './faults.js' */
 /** @import { Point } from './geometry.js' */
+/** @import { WriteStep } from './write.js' */
 
 /**
- * @typedef {object} Thing a region, node or link that has a menu
+ * @typedef {object} Thing a region, node, database or link that has a menu
  * @property {string} label
  * @property {Point} at
- * @property {Region | Node | Pair} is
+ * @property {Region | Node | Store | Pair} is
  */
 
 const small = matchMedia('(max-width: 720px)');
 const narrow = signal(small.matches);
 small.addEventListener('change', () => void (narrow.value = small.matches));
 
-export function Drawing(/** @type {{ state: State }} */ { state }) {
+/** @param {{ state: State, step?: WriteStep }} props `step` is that of a followed write */
+export function Drawing({ state, step }) {
   const { width, height, at } = layout(state.regions, narrow.value);
   const place = (/** @type {string} */ name) => at.get(name) ?? { x: 0, y: 0 };
   const titles = new Map(state.regions.map(({ name, title }) => [name, title]));
@@ -101,11 +104,21 @@ export function Drawing(/** @type {{ state: State }} */ { state }) {
         ${condition !== 'running' && html`<text class="wrong" x=${point.x} y=${point.y + 28} dy="1.2em">${condition}</text>`}
       </g>`;
   });
+  const stores = state.regions.map((region) => {
+    const attributesOf = (/** @type {Store} */ store) => {
+      const [key, label] = [storeKey(store.name), storeLabel(store, region)];
+      return store.kind === 'postgresql' ? opens(key, { label, at: place(key), is: store }) : { role: 'img', 'aria-label': label };
+    };
+    const own = state.stores.filter((store) => store.region === region.name);
+    return html`<${Stores} key=${`stores-${region.name}`} region=${region} stores=${own} place=${place} attributes=${own.map(attributesOf)} />`;
+  });
   const thing = things[chosen.value];
   return html`
     <div class=${`drawing ${state.regions.length > 3 ? 'crowded' : ''}`}>
-      <svg viewBox=${`0 0 ${width} ${height}`} role="group" aria-label="Regions, nodes and links">
-        ${links.filter(({ far }) => far).map(({ mark }) => mark)}${regions}${links.filter(({ far }) => !far).map(({ mark }) => mark)}${nodes}
+      <svg viewBox=${`0 0 ${width} ${height}`} role="group" aria-label="Regions, nodes, stores and links">
+        ${links.filter(({ far }) => far).map(({ mark }) => mark)}${regions}${links.filter(({ far }) => !far).map(({ mark }) => mark)}${stores}
+        ${step && html`<${StepMarks} step=${step} place=${place} />`}
+        ${nodes}
       </svg>
       ${thing && html`
         <${Menu} key=${chosen.value} label=${thing.label} x=${thing.at.x / width} y=${thing.at.y / height} origin=${chosen.value} close=${() => void (chosen.value = '')}>

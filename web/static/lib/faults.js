@@ -1,8 +1,8 @@
 // @ts-check
 // The faults that the map can inject into the demo's network.
-import { changeLinks, changeNode, cutOff, heal, isCutOff, state } from './demo.js';
+import { changeLinks, changeNode, changeStore, cutOff, heal, isCutOff, state } from './demo.js';
 
-/** @import { Link, LinkChange, Node, Region, State } from './demo.js' */
+/** @import { Link, LinkChange, Node, Region, State, Store } from './demo.js' */
 
 /**
  * @typedef {object} Pair two regions or nodes, and the links between them
@@ -38,8 +38,8 @@ export const faults = [
 ];
 
 /**
- * Returns the menu actions for a region, a node or a pair of links.
- * @param {Region | Node | Pair} thing
+ * Returns the menu actions for a region, a node, a database or a pair of links.
+ * @param {Region | Node | Store | Pair} thing
  * @param {Map<string, string>} titles region titles by name
  * @returns {{ title: string, on: boolean, act: () => Promise<void> }[]} if `on`, the fault is active and `act` clears it
  */
@@ -47,6 +47,9 @@ export function actionsOn(thing, titles) {
   if ('nodes' in thing) {
     const cut = isCutOff(thing.name);
     return [{ title: 'Cut off', on: cut, act: () => cutOff(thing.name, !cut) }];
+  }
+  if ('stopped' in thing) {
+    return [{ title: 'Stop', on: thing.stopped, act: () => changeStore(thing.name, !thing.stopped) }];
   }
   if ('state' in thing) {
     return [
@@ -64,10 +67,11 @@ export function actionsOn(thing, titles) {
   ];
 }
 
-/** Reports whether any link or node has a fault. */
-export const faulty = (/** @type {State} */ { links, nodes }) => links.some((link) => faults.some(({ is }) => is(link))) || nodes.some((node) => node.state !== 'running');
+/** Reports whether any link, node or database has a fault. */
+export const faulty = (/** @type {State} */ { links, nodes, stores }) =>
+  links.some((link) => faults.some(({ is }) => is(link))) || nodes.some((node) => node.state !== 'running') || stores.some((store) => store.stopped);
 
-/** Clears all link faults and starts all nodes. */
+/** Starts all databases, clears all link faults, and then starts all nodes. */
 export async function healAll() {
   await heal();
   for (const { name, state: life } of state.value?.nodes ?? []) if (life !== 'running') await changeNode(name, 'running');

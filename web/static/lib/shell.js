@@ -31,7 +31,7 @@ export function lazy(/** @type {() => Promise<FunctionComponent>} */ load) {
 function Shell(/** @type {{ views: View[], notice?: ReadonlySignal<string> }} */ { views, notice }) {
   const { view: View, title } = views.find(({ path }) => path === address.value.pathname) ?? views[0];
   useEffect(() => void (document.title = `${title} · cartd`), [title]);
-  const link = (/** @type {string} */ path) => to(path, { why: null, in: null });
+  const link = (/** @type {string} */ path) => to(path, { why: null, in: null, write: null });
   return html`
     <header class="bar">
       <a class="wordmark" href=${link('/')}>cartd</a>
@@ -41,6 +41,7 @@ function Shell(/** @type {{ views: View[], notice?: ReadonlySignal<string> }} */
         </nav>`}
       ${views.length === 1 && html`<nav aria-label="Documentation"><a href="/docs">API reference</a></nav>`}
       ${notice?.value && html`<p class="notice" role="alert">${notice.value}</p>`}
+      ${views.length > 1 && html`<a class="away" href="/docs">API reference</a>`}
       ${linksToOffice && html`<a class="away" href="/back-office">Back office</a>`}
     </header>
     <main><${View} /></main>`;

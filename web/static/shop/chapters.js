@@ -1,18 +1,20 @@
 // @ts-check
-// The guide's two chapters: merging changes, and charging the right total. The current step is derived from the shop's
-// state, so the visitor can also perform any step by hand.
+// The guide's chapters on merging changes and on charging the right total. The one between them is in experiment.js. The
+// current step is derived from the shop's state, so the visitor can also perform any step by hand.
 import { productOf, sale } from '../lib/catalog.js';
 import { backEndDown, changeShop, cutOff, heal } from '../lib/demo.js';
 import { capital } from '../lib/format.js';
 import { until } from '../lib/wait.js';
 
+/** @import { ComponentChildren } from '../vendor/preact.js' */
 /** @import { Product } from '../lib/catalog.js' */
 /** @import { Column } from './column.js' */
 /** @import { Columns } from './columns.js' */
 
 /**
  * @typedef {object} Step
- * @property {string} words
+ * @property {ComponentChildren} words
+ * @property {ComponentChildren} [detail] shown below the words
  * @property {string} button
  * @property {() => unknown} act
  * @property {Column} [column] the region that the step names, which a phone switches to
@@ -23,6 +25,7 @@ import { until } from '../lib/wait.js';
  * @property {Step[]} steps
  * @property {(before: number) => number} progress returns the index of the current step, or -1 if the chapter does not
  *   apply to the shop's state
+ * @property {() => () => void} [follow] runs while the chapter is shown, and returns a function that stops it
  */
 
 /** How long to wait for a step to take effect before handling the next click, in ms. */
@@ -49,7 +52,7 @@ export function merging({ all: [here, there], receipt, history, purchase }, next
     { words: `${capital(a)} is on its own now, and its shop still accepts changes.`, button: `Remove the mug in ${a}`, column: here, act: () => change(here, 'set', 0) },
     { words: `${capital(b)} has not received that change, and still shows the mug.`, button: `Add a mug in ${b}`, column: there, act: () => change(there, 'step', 1) },
     { words: 'Removed on one side, added on the other. What should the cart hold?', button: `Connect ${a} again`, column: here, act: heal },
-    { words: 'The regions agree again. The receipt shows how the changes merged.', button: 'Next: prices', act: next },
+    { words: 'The regions agree again. The receipt shows how the changes merged.', button: 'Next: kill a node', act: next },
   ];
   const progress = (/** @type {number} */ before) => {
     if (receipt.value || before === 4) return 4;

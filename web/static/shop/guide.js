@@ -1,5 +1,5 @@
 // @ts-check
-// A one-button guide for new visitors. Its steps are in chapters.js.
+// A one-button guide for new visitors. Its steps are in chapters.js and experiment.js.
 import { useEffect, useMemo, useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { computed, signal } from '../vendor/signals.js';
@@ -10,12 +10,15 @@ import { reveal } from './region.js';
 
 /** @import { Chapter } from './chapters.js' */
 /** @import { Columns } from './columns.js' */
+/** @import { Experiment } from './experiment.js' */
+
+/** @typedef {{ chapter: 'merging' | 'experiment' | 'selling', run?: Promise<Experiment> }} Opened */
 
 const item = 'cartd-guided';
 const remember = () => localStorage.setItem(item, 'yes');
 
 /** The open chapter, or null. It is an object, so that starting a chapter again also resets it. */
-const open = signal(localStorage.getItem(item) === null ? { chapter: 'merging' } : null);
+const open = signal(/** @type {Opened | null} */ (localStorage.getItem(item) === null ? { chapter: 'merging' } : null));
 
 function leave() {
   remember();
@@ -28,12 +31,28 @@ export function startSelling() {
   open.value = { chapter: 'selling' };
 }
 
+/** Opens the chapter that kills a node. */
+export function startExperiment() {
+  remember();
+  open.value = { chapter: 'experiment' };
+}
+
+/** Loads the experiment, which only some visitors reach. Returning to this view continues its run. */
+async function experiment(/** @type {Columns} */ columns, /** @type {Opened} */ opened) {
+  const { prepareExperiment, surviving } = await import('./experiment.js');
+  opened.run ??= prepareExperiment(columns);
+  return surviving(columns, await opened.run, startSelling);
+}
+
 export function Guide(/** @type {{ columns: Columns }} */ { columns }) {
   const [chapter, setChapter] = useState(/** @type {Chapter | null} */ (null));
   const wanted = open.value;
   useEffect(() => {
-    if (wanted?.chapter !== 'selling') return setChapter(wanted && columns.all.length > 1 ? merging(columns, startSelling) : null);
-    void prepareSelling(columns).then(() => open.peek() === wanted && setChapter(selling(columns, leave)), leave);
+    const show = (/** @type {Chapter} */ loaded) => open.peek() === wanted && setChapter(loaded);
+    if (wanted?.chapter === 'experiment') return void experiment(columns, wanted).then(show, leave);
+    if (wanted?.chapter !== 'selling') return setChapter(wanted && columns.all.length > 1 ? merging(columns, startExperiment) : null);
+
+    void prepareSelling(columns).then(() => show(selling(columns, leave)), leave);
     // Returning to this view must not reset the shop again.
     return () => void (open.peek() === wanted && leave());
   }, [wanted, columns]);
@@ -46,6 +65,7 @@ function Steps(/** @type {{ chapter: Chapter }} */ { chapter }) {
     let step = -1;
     return computed(() => (step = progress(step)));
   }, [chapter]);
+  useEffect(() => chapter.follow?.(), [chapter]);
   const step = due.value;
   const last = step === steps.length - 1;
   const button = useRef(/** @type {HTMLElement | null} */ (null));
@@ -75,7 +95,8 @@ function Steps(/** @type {{ chapter: Chapter }} */ { chapter }) {
   };
   return html`
     <div class=${`guide ${steps.some(({ look }) => look) ? 'floating' : ''}`} role="group" aria-label=${title}>
-      <p><small>${step + 1} of ${steps.length}</small> ${steps[step].words}</p>
+      <p>${steps.length > 1 && html`<small>${step + 1} of ${steps.length}</small>`} ${steps[step].words}</p>
+      ${steps[step].detail && html`<div class="detail">${steps[step].detail}</div>`}
       ${steps[step].act === leave ? html`<a href=${to('/login')}>Next: log in</a>` : html`<button class="quiet" onClick=${leave}>${last ? 'Done' : 'Skip'}</button>`}
       <button class="primary" ref=${button} onClick=${() => (presses.current = presses.current.then(advance, advance))}>${steps[step].button}</button>
     </div>`;

@@ -25,8 +25,13 @@ import { read } from '../lib/api.js';
  * @property {string} last_save the region that wrote last
  *
  * @typedef {{ line_item_id: string, sku: string, quantity: number, sentence: string }} HistoryLine
- * @typedef {{ earlier: number, events: HistoryEvent[], lines: HistoryLine[], receipt: Receipt | null }} History events are in causal order;
- *   `earlier` counts older events that are no longer available
+ *
+ * @typedef {object} History
+ * @property {number} earlier counts older events that are no longer available
+ * @property {HistoryEvent[]} events in causal order
+ * @property {HistoryLine[]} lines
+ * @property {Receipt | null} receipt
+ * @property {{ id: string, region: string } | null} last_write the latest write of a shopper, which the map can follow
  *
  * @typedef {object} Step an event that changed the quantity of a line; it refers to other steps by index
  * @property {HistoryEvent} event

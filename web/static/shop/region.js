@@ -7,8 +7,9 @@ import { Outcome } from '../cart/outcome.js';
 import { Total } from '../cart/total.js';
 import { Badge, hue } from '../lib/badge.js';
 import { picture, priceOf, products } from '../lib/catalog.js';
-import { changeNode, cutOff, nearest, state } from '../lib/demo.js';
+import { changeNode, changeStore, cutOff, nearest, state, storeOf } from '../lib/demo.js';
 import { duration, price } from '../lib/format.js';
+import { to } from '../lib/page.js';
 import { Rows } from './rows.js';
 
 /** @import { Column } from './column.js' */
@@ -30,6 +31,7 @@ export function Region(/** @type {{ column: Column, columns: Columns, customer?:
   const here = last?.region === region.name;
   const arrivalText = after === undefined || !columns.agreement.verdict.value.fresh ? '' : here ? 'changed here' : `${duration(after)} later`;
   const device = customer?.deviceOf(column);
+  const write = customer ? null : columns.history.value?.last_write;
   return html`
     <section class=${`region ${hue(region.name)} ${cut.value}`} aria-labelledby=${`region-${region.name}`}>
       <div class="wire">
@@ -40,6 +42,7 @@ export function Region(/** @type {{ column: Column, columns: Columns, customer?:
       <header>
         <${Badge} region=${region} />
         <h2 id=${`region-${region.name}`}>${region.title}</h2>
+        ${write?.region === region.name && html`<a class="follow" href=${to('/map', { write: write.id })}>Follow the write</a>`}
         <span class="arrived">${{ alone: 'cut off', half: 'partly cut off', '': arrivalText }[cut.value]}</span>
       </header>
       <div>
@@ -91,11 +94,16 @@ function Nodes(/** @type {{ column: Column }} */ { column: { region, node, picke
     </div>`;
 }
 
-/** Lists the region's stopped nodes, and names the node that serves the cart instead. */
+/** Lists the region's stopped nodes and database, and names the node that serves the cart instead. */
 function Outages(/** @type {{ column: Column }} */ { column: { region, node, down, cut, paired } }) {
   const out = state.value?.nodes.filter((each) => each.region === region.name && each.state !== 'running') ?? [];
   return html`
     <div role="status">
+      ${storeOf(region.name)?.stopped && html`
+        <p class="outage">
+          <span>The database is stopped.</span>
+          <button onClick=${() => changeStore(region.name, false)}>Start<span class="unseen"> it in ${region.place}</span></button>
+        </p>`}
       ${out.map(({ name, state }, i) => html`
         <p class="outage" key=${name}>
           <span>${name} was ${state}. ${i === out.length - 1 && (down.value ? 'Changes are queued in this page.' : `Switched to ${node.value}.`)}</span>

@@ -62,5 +62,5 @@ export function Steps(/** @type {{ steps: Step[] }} */ { steps }) {
           </li>`)}
       </ol>
     </div>
-    <p class="legend">Filled steps still count. Lines lead to the later steps that had seen them.</p>`;
+    <p class="legend">This graph is the line’s OR-set, a kind of CRDT: a removal takes out only the adds that it has seen. Filled steps still count. Lines lead to the later steps that had seen them.</p>`;
 }
