@@ -17,6 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	pgtest.AnnounceSkip("cart/checkout/sqlledger")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if err := pgtest.Close(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
