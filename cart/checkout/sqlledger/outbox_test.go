@@ -162,3 +162,14 @@ func TestResendAndDiscardAll(t *testing.T) {
 		s.Equal("left", len(s.undelivered()), 0)
 	})
 }
+
+func TestSettleDeletesOnlyTheDeliveredEvent(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s := open(t)
+		o := s.Buy(ledgertest.Fresh(""))
+
+		opened := sqlledger.Outcome{ID: "checkout_opened_" + o.Row.ID.String(), Delivered: true}
+		s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{opened}))
+		s.Equal("events that remain", s.eventsOf(o), []sqlledger.EventType{sqlledger.Completed})
+	})
+}
