@@ -14,7 +14,7 @@ import (
 type writeBug struct {
 	name     string
 	old, new string
-	test     string // of the package's default tier
+	test     string // of the default tier
 	message  string // part of the assertion that must fail
 }
 
@@ -56,9 +56,9 @@ var writeBugs = map[string][]writeBug{
 	},
 }
 
-func plantWriteBugs(t *testing.T, dir string) *overlay.Overlay {
+func plantWriteBugs(t *testing.T, dir string, bugs []writeBug) *overlay.Overlay {
 	var all []bug
-	for _, b := range writeBugs[dir] {
+	for _, b := range bugs {
 		all = append(all, bug{name: b.name, folder: dir, old: b.old, new: b.new})
 	}
 	return plant(t, all)
@@ -66,25 +66,30 @@ func plantWriteBugs(t *testing.T, dir string) *overlay.Overlay {
 
 // TestWriteBugsFitTheSources fails without building anything if the code that a bug is planted in has changed.
 func TestWriteBugsFitTheSources(t *testing.T) {
-	for dir := range writeBugs {
-		plantWriteBugs(t, dir)
+	for dir, inPackage := range writeBugs {
+		plantWriteBugs(t, dir, inPackage)
 	}
 }
 
 func TestPlantedWriteBugs(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	for dir, inPackage := range writeBugs {
-		binary := plantWriteBugs(t, dir).BuildTest(dir)
+		binary := plantWriteBugs(t, dir, inPackage).BuildTest(dir)
 
 		for _, b := range inPackage {
-			run := exec.CommandContext(t.Context(), binary, "-test.run=^"+b.test+"$", "-test.timeout=5m", "-test.v")
-			run.Dir = testutil.Path(dir)
-			run.Env = append(os.Environ(), "PLANTED="+b.name)
-
-			out, err := run.CombinedOutput()
-			if err == nil || !strings.Contains(string(out), b.message) {
-				t.Errorf("%s: %s does not fail with %q:\n%s", b.name, b.test, b.message, out)
-			}
+			b.expectCaught(t, binary, dir)
 		}
+	}
+}
+
+// expectCaught runs the bug's test in binary, which has the tests of the package in dir.
+func (b writeBug) expectCaught(t *testing.T, binary, dir string) {
+	run := exec.CommandContext(t.Context(), binary, "-test.run=^"+b.test+"$", "-test.timeout=5m", "-test.v")
+	run.Dir = testutil.Path(dir)
+	run.Env = append(os.Environ(), "PLANTED="+b.name)
+
+	out, err := run.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), b.message) {
+		t.Errorf("%s: %s does not fail with %q:\n%s", b.name, b.test, b.message, out)
 	}
 }
