@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -44,12 +45,33 @@ func demoCommand() *cobra.Command {
 			if err := c.check(cmd.Flags().Changed); err != nil {
 				return usageError{err}
 			}
+			if c.server != nil {
+				ctx, stop := surviveTerminal(cmd.Context())
+				defer stop()
+				cmd.SetContext(ctx)
+			}
 			return runDemo(cmd, c)
 		},
 	}
 	c.flags(cmd.Flags())
 	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
+}
+
+// surviveTerminal lets the demo drop its databases if its terminal closes, or if Ctrl-C also ends the program that reads its
+// output. The returned context ends with the terminal, unless the demo runs under nohup.
+func surviveTerminal(ctx context.Context) (_ context.Context, stop func()) {
+	brokenPipes := make(chan os.Signal, 1) // while it is registered, a write only fails
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+
+	cancel := func() {}
+	if !signal.Ignored(syscall.SIGHUP) {
+		ctx, cancel = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	return ctx, func() {
+		cancel()
+		signal.Stop(brokenPipes)
+	}
 }
 
 // demoAuditTimeout bounds the final check of the background load's carts. After a partition, they may need 5 s to

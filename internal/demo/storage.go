@@ -8,8 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 	"cartd/internal/demo/database"
+	"cartd/internal/demo/history"
 	"cartd/internal/node"
 )
 
@@ -27,7 +30,7 @@ type storage struct {
 // openStorage returns the storage for a new process of n. The caller must close it after that process has ended.
 func (c *Cluster) openStorage(ctx context.Context, n *machine) (*storage, error) {
 	s := &storage{dir: filepath.Join(c.options.DataDir, n.name)}
-	s.store.committed = func(changes []store.Change, err error) { c.history.Committed(n.name, changes, err) }
+	s.store.node, s.store.history = n.name, c.history
 	if c.options.Databases == nil {
 		return s, nil
 	}
@@ -79,9 +82,11 @@ var errDead = errors.New("the process was killed")
 // killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
 type killableStore struct {
 	store.Store
-	timers    store.PurgeTimerStore
-	dead      atomic.Bool
-	committed func([]store.Change, error) // observes each commit
+	timers store.PurgeTimerStore
+	dead   atomic.Bool
+
+	node    string
+	history *history.Recorder // sees each load and commit
 }
 
 var _ store.PurgeTimerStore = (*killableStore)(nil)
@@ -99,9 +104,20 @@ func (m *killableStore) Commit(ctx context.Context, changes []store.Change) erro
 	if m.dead.Load() {
 		return errDead
 	}
+
+	began := time.Now()
 	err := m.Store.Commit(ctx, changes)
-	m.committed(changes, err)
+	m.history.Committed(m.node, began, changes, err)
 	return err
+}
+
+// Load reads from the wrapped store.
+func (m *killableStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
+	state, err := m.Store.Load(ctx, id)
+	if err == nil {
+		m.history.Loaded(m.node, id, state)
+	}
+	return state, err
 }
 
 // PurgeTimers reads from the wrapped store. It completes [store.PurgeTimerStore].

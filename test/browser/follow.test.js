@@ -53,7 +53,7 @@ inBrowser('a write can be followed to every store with only a keyboard', { ...de
     return place;
   };
   const order = [
-    /^0\.0 ms eu-1 accepts the write Its dot is [0-9a-f]+:\d+.* 1 copy$/,
+    /^0\.0 ms eu-1 accepts the write Its id, called a dot, is [0-9a-f]+:\d+\. 1 copy$/,
     /eu-2 receives the delta from eu-1 2 copies/,
     /eu-1 gets the acknowledgement of eu-2/,
     /us-\d receives the delta from Europe/,
@@ -101,6 +101,21 @@ inBrowser('a write that the demo has forgotten says so', { expected: /\b404\b/ }
 const guide = (/** @type {Page} */ page) => page.getByRole('group', { name: 'Kill a node' });
 const advance = (/** @type {Page} */ page, /** @type {string} */ name) => guide(page).getByRole('button', { name }).click();
 
+// On PostgreSQL, the regions catch up through their databases.
+inBrowser('the guide leads from the merge to the experiment', desktop, async (page) => {
+  await openHealthy(page);
+  const first = page.getByRole('group', { name: 'The first minute' });
+  for (const name of ['Cut Europe off', 'Remove the mug in Europe', 'Add a mug in the United States']) await first.getByRole('button', { name }).click();
+
+  // Until the nodes give up a link, they would send its deltas again.
+  const linkIsDown = (/** @type {any} */ { from, to, round_trip_ms }) => ![from, to].includes('eu') || round_trip_ms === 0;
+  await eventually(async () => assert.ok((await demoState(page)).links.every(linkIsDown)), 60_000);
+
+  await first.getByRole('button', { name: 'Connect Europe again' }).click();
+  await first.getByRole('button', { name: 'Next: kill a node' }).click({ timeout: 60_000 });
+  await guide(page).waitFor();
+});
+
 async function startExperiment(/** @type {Page} */ page) {
   await openHealthy(page);
   await page.getByRole('link', { name: 'Map' }).click();
@@ -140,7 +155,7 @@ for (const [screen, options] of Object.entries({ desktop, phone })) {
       await advance(page, 'Start the database of Europe');
       await guide(page).getByText('eu-2 saved the write. Killing eu-1 lost nothing.').waitFor();
       assert.equal(row(), 'with the write');
-      assert.match(shell(await guide(page).locator('pre').innerText()), /\(1 row\)/);
+      assert.match(shell(await guide(page).locator('pre').innerText()), /\| t\n\(1 row\)/);
       await checkAccessibility(page, `experiment-end-${store}-${screen}`);
 
       await advance(page, 'Next: prices');

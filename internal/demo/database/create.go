@@ -1,12 +1,14 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,14 +86,13 @@ func (s *Set) Drop() error {
 	defer cancel()
 
 	left := s.Names()
-	err := withDB(s.server.url, func(db *sql.DB) error {
-		for len(left) > 0 {
-			if _, err := db.ExecContext(ctx, "DROP DATABASE IF EXISTS "+pgx.Identifier{left[0]}.Sanitize()+" WITH (FORCE)"); err != nil {
-				return err
-			}
-			left = left[1:]
-		}
-		return nil
+	err := withDB(s.server.url, func(db *sql.DB) (failure error) {
+		left = slices.DeleteFunc(left, func(name string) bool {
+			_, err := db.ExecContext(ctx, "DROP DATABASE IF EXISTS "+pgx.Identifier{name}.Sanitize()+" WITH (FORCE)")
+			failure = cmp.Or(failure, err)
+			return err == nil
+		})
+		return failure
 	})
 	if len(left) > 0 {
 		return fmt.Errorf("cannot drop the demo's databases: %w; remove them with: %s", err, s.server.DropCommand(left))

@@ -79,12 +79,13 @@ func (r *Recorder) authored(node string, id rules.ID, delta []byte) {
 	}
 }
 
-// arrival says when and how a payload reached a node. It has neither a peer nor a region if the node fetched the payload.
+// arrival says when and how a payload reached a node. It names no source if the node fetched the payload.
 type arrival struct {
 	node   string
 	at     time.Time
 	peer   uint64 // the start id of a sender in the node's region
 	region string // of any other sender
+	store  string // from which the node loaded the cart
 }
 
 // arrived records a payload, either a delta or a whole state, that a node accepted from another node.
@@ -93,16 +94,21 @@ func (r *Recorder) arrived(a arrival, id rules.ID, payload []byte) {
 	defer r.mu.Unlock()
 
 	c := r.carts[id]
-	if c == nil || r.killed[a.node] {
+	if c == nil {
 		return
 	}
-	d, err := crdt.DecodeDelta(payload)
-	if err != nil {
-		return
+	if d, err := crdt.DecodeDelta(payload); err == nil {
+		r.arrivedLocked(c, a, d)
 	}
+}
 
+// arrivedLocked is like arrived, for a decoded payload of the cart c. r.mu must be held.
+func (r *Recorder) arrivedLocked(c *record, a arrival, d *crdt.Delta) {
+	if r.killed[a.node] {
+		return
+	}
 	c.arrived(a.node, r.options.Regions[a.node], a.at, d)
-	c.traceArrival(hop{at: a.at, node: a.node, from: cmp.Or(a.region, r.nodeOfLocked(a.peer))}, d)
+	c.traceArrival(hop{at: a.at, node: a.node, from: cmp.Or(a.region, r.nodeOfLocked(a.peer)), store: a.store}, d)
 }
 
 // Keep marks a cart's history as needed. Call it before each request from the page that names a cart, because the

@@ -1,13 +1,11 @@
 package history
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -40,14 +38,6 @@ func dotID(dot crdt.Dot) string { return fmt.Sprintf("%x:%d", uint64(dot.Replica
 
 // isIn reports whether a delta or a whole state carries the write.
 func (t *trace) isIn(d *crdt.Delta) bool { return d.VV.Has(t.dot) && !d.Base.Has(t.dot) }
-
-// isSavedBy reports whether a commit of c stores the write.
-func (t *trace) isSavedBy(c *store.Change) bool {
-	if c.State != nil {
-		return c.State.VV.Has(t.dot)
-	}
-	return t.isIn(c.Delta)
-}
 
 func (t *trace) has(matches func(h hop) bool) bool { return slices.ContainsFunc(t.hops, matches) }
 
@@ -174,31 +164,6 @@ func (r *Recorder) acknowledged(traces []*trace, holder uint64) {
 		if !repeated && !r.killed[t.author] {
 			t.hops = append(t.hops, hop{kind: Acknowledged, at: time.Now(), node: t.author, from: r.nodeOfLocked(holder)})
 		}
-	}
-}
-
-// Committed reports the result of a node's commit to its store.
-func (r *Recorder) Committed(node string, changes []store.Change, err error) {
-	refused, partial := errors.AsType[store.RefusedError](err)
-	if err != nil && !partial {
-		return
-	}
-	saved := hop{kind: Saved, at: time.Now(), node: node, store: r.options.Stores[node]}
-	inSameStore := func(h hop) bool { return h.kind == Saved && h.store == saved.store }
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i := range changes {
-		change := &changes[i]
-		c := r.carts[change.ID]
-		if c == nil || refused.Carts[change.ID] != nil {
-			continue
-		}
-		c.eachTrace(func(t *trace) {
-			if t.isSavedBy(change) && !t.has(inSameStore) {
-				t.hops = append(t.hops, saved)
-			}
-		})
 	}
 }
 

@@ -57,7 +57,7 @@ func (x *traced) arrive(a arrival) {
 
 func (x *traced) commit(node string, err error) {
 	time.Sleep(time.Millisecond)
-	x.recorder.Committed(node, []store.Change{{ID: x.id, Delta: x.delta}}, err)
+	x.recorder.Committed(node, time.Now(), []store.Change{{ID: x.id, Delta: x.delta}}, err)
 }
 
 // want compares the write's steps, each as "KIND NODE FROM: NODES / STORES", followed by the open ones.
@@ -122,6 +122,30 @@ func TestWriteOnPostgreSQL(t *testing.T) {
 	})
 }
 
+func TestWriteArrivesThroughADatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := beginAdd(t, regions)
+		x.commit("eu-1", nil)
+		x.respond(Response{Status: http.StatusOK})
+		x.commit("us-1", nil)
+		x.recorder.Loaded("ap-1", x.id, x.nodes["ap-1"].state)
+		x.want(
+			"accepted eu-1: [eu-1] / []",
+			"saved eu-1: [eu-1] / [eu]",
+			"responded eu-1: [eu-1] / [eu]",
+			"received us-1: [eu-1 us-1] / [eu]",
+			"saved us-1: [eu-1 us-1] / [eu us]",
+			"open received ap", "open saved ap",
+		)
+
+		x.recorder.Loaded("ap-1", x.id, x.nodes["eu-1"].state)
+		events := x.history().Events
+		if seen := events[len(events)-1].Seen; len(seen) != 3 {
+			t.Errorf("the history says that the write has reached %v, want all three regions", seen)
+		}
+	})
+}
+
 func TestWriteOnSQLiteHasOneCopyPerNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := beginAdd(t, sqliteStores)
@@ -182,7 +206,7 @@ func TestOtherChangesAreNoSteps(t *testing.T) {
 		x.respond(Response{Status: http.StatusOK})
 		later := x.beginAdd()
 
-		x.recorder.Committed("eu-1", []store.Change{{ID: x.id, State: earlier}, {ID: x.id, Delta: later.delta}}, nil)
+		x.recorder.Committed("eu-1", time.Now(), []store.Change{{ID: x.id, State: earlier}, {ID: x.id, Delta: later.delta}}, nil)
 		before.arrive(arrival{node: "eu-2", peer: 1})
 		later.arrive(arrival{node: "eu-2", peer: 1})
 

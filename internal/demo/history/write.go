@@ -33,10 +33,10 @@ type Step struct {
 	Node  string   `json:"node"`     // where it happened
 
 	// From is the node that sent or acknowledged the write, or the region if it came from another. It is empty if the node
-	// fetched the write.
+	// fetched the write, or loaded it from Store.
 	From      string    `json:"from,omitempty"`
 	WholeCart bool      `json:"whole_cart,omitempty"` // the write arrived in a whole state, and not as a delta
-	Store     string    `json:"store,omitempty"`      // the store that was written
+	Store     string    `json:"store,omitempty"`      // the store that was written or read
 	Response  *Response `json:"response,omitempty"`
 
 	Copies Copies `json:"copies"` // after this step
@@ -160,7 +160,9 @@ func (t *trace) open(o Options) (open []Open) {
 	for _, region := range o.Regions {
 		sizes[region]++
 	}
-	if !reached[own] && sizes[own] > 1 {
+	// Once the region's database has the write, a peer that has missed it needs it only if a shopper asks.
+	inDatabase := t.has(func(h hop) bool { return h.kind == Saved && h.store == own })
+	if !reached[own] && sizes[own] > 1 && !inDatabase {
 		open = append(open, Open{Kind: Received, Region: own})
 	}
 	if !t.responded {

@@ -3,12 +3,16 @@
 package demo
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/json"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"cartd/internal/testutil/filetest"
@@ -145,6 +149,33 @@ func TestDatabasesOfAKilledDemo(t *testing.T) {
 	remove := exec.CommandContext(t.Context(), "sh", "-c", pgtest.Programs(t)+"/"+command)
 	if output, err := remove.CombinedOutput(); err != nil || demoDatabases(t, server) != 0 {
 		t.Errorf("the command %q has not removed the database: %v\n%s", command, err, output)
+	}
+}
+
+// TestClosedTerminalDropsTheDatabases also covers a pipe whose reader has ended, because the demo prints its audit at exit.
+func TestClosedTerminalDropsTheDatabases(t *testing.T) {
+	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) {
+		t.Skip("the demo would inherit nohup")
+	}
+	cartd, _ := harness.Build(t)
+	server, url := pgtest.StartOnTCP(t)
+
+	cmd := exec.CommandContext(t.Context(), cartd, "demo", "--port", "0", "--regions", "eu", "--database-url", url)
+	out, err := cmd.StdoutPipe()
+	harness.NoError(t, err)
+	harness.NoError(t, cmd.Start())
+
+	d := &demonstration{t: t}
+	for lines := bufio.NewScanner(out); lines.Scan() && !strings.Contains(lines.Text(), "Ctrl-C"); {
+		d.url = cmp.Or(d.url, regexp.MustCompile(`http://\S+`).FindString(lines.Text()))
+	}
+	harness.Await(t, "the shoppers have added something", func() bool { return d.state().Load.Acknowledged > 0 })
+
+	harness.NoError(t, out.Close())
+	harness.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
+	if err := cmd.Wait(); err != nil || demoDatabases(t, server) != 0 {
+		t.Errorf("the demo ended with %v, and left %d databases", err, demoDatabases(t, server))
 	}
 }
 

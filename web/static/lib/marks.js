@@ -54,8 +54,10 @@ export function Stores({ region, stores, place, attributes }) {
 /** Marks the copies that exist after a step, and shows where that step happened. The list of steps says the same in words. */
 export function StepMarks(/** @type {{ step: WriteStep, place: (name: string) => Point }} */ { step, place }) {
   const copies = [...step.copies.nodes, ...step.copies.stores.map(storeKey)];
-  const sender = step.store ? step.node : step.from;
-  const receiver = place(step.store ? storeKey(step.store) : step.node);
+  const other = step.store ? storeKey(step.store) : step.from;
+  const saves = step.kind === 'saved';
+  const sender = saves ? step.node : other;
+  const receiver = place(saves ? other ?? '' : step.node);
 
   return html`
     <g class="step-marks" aria-hidden="true">

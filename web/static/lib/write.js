@@ -16,7 +16,7 @@ import { coalesced } from './wait.js';
  * @property {string} node
  * @property {string} [from] the node or region that sent or acknowledged the write
  * @property {boolean} [whole_cart] whether it arrived in a whole state, and not as a delta
- * @property {string} [store]
+ * @property {string} [store] the one that was written or read
  * @property {{ status: number, durability?: string }} [response] `status` is 0 if the connection broke
  * @property {Copies} copies after this step
  *
@@ -88,7 +88,8 @@ export function placesOf(/** @type {Copies} */ { nodes, stores }) {
 }
 
 /** Describes the arrival of a write at a node. */
-function arrival(/** @type {WriteStep} */ { node, from, whole_cart }) {
+function arrival(/** @type {WriteStep} */ { node, from, store, whole_cart }) {
+  if (store) return `${node} reads the cart from ${storesNamed([store])}`;
   if (!from) return `${node} fetches the cart with the write`;
   const sender = regionOf(from)?.place ?? from;
   return `${node} receives ${whole_cart ? 'the whole cart' : 'the delta'} from ${sender}`;

@@ -1,7 +1,7 @@
 // @ts-check
 // The guide's chapter that kills the node which has accepted a write. Its words come from what the demo has observed.
 import { html } from '../vendor/html.js';
-import { computed, effect, signal, untracked } from '../vendor/signals.js';
+import { batch, computed, effect, signal, untracked } from '../vendor/signals.js';
 import { read } from '../lib/api.js';
 import { productOf } from '../lib/catalog.js';
 import { baseOf, changeNode, changeStore, isUp, state, storeOf } from '../lib/demo.js';
@@ -21,6 +21,8 @@ import { stepTimeout } from './chapters.js';
 const title = 'Kill a node';
 const headphones = /** @type {Product} */ (productOf('HEADPHONES'));
 
+const isSuccess = (/** @type {WriteStep} */ { response }) => response !== undefined && response.status >= 200 && response.status < 300;
+
 /** One run of the experiment. It outlives the shop's view, so that the visitor can look at the map in between. */
 export class Experiment {
   /** The id of the write that the experiment follows; '' until the visitor has made it. */
@@ -39,7 +41,17 @@ export class Experiment {
     return this.write.value?.steps.find(matches);
   }
 
-  response = computed(() => this.find(({ kind }) => kind === 'responded'));
+  /** Lets the visitor make another write, because this one was not acknowledged or the demo has forgotten it. */
+  startOver() {
+    this.earlier = this.id.peek();
+    batch(() => {
+      this.id.value = '';
+      this.write.value = null;
+      this.served.value = null;
+    });
+  }
+
+  response = computed(() => this.find(isSuccess));
   kill = computed(() => this.find(({ kind, node }) => kind === 'killed' && node === this.write.value?.node));
   save = computed(() => this.find(({ kind, store }) => kind === 'saved' && store === this.write.value?.region));
 }
@@ -80,7 +92,7 @@ function onPostgreSQL(columns, run, next) {
   /** @type {Step[]} */
   const steps = [
     {
-      words: 'Nodes keep nothing on disk, and save to PostgreSQL only after they respond. Can a write get lost in between?',
+      words: 'Nodes keep nothing on disk, and normally respond before they save to PostgreSQL. Can a write get lost in between?',
       button: `Stop the database of ${place}`, column: here, act: () => changeStore(name, true),
     },
     { words: `${capital(place)} cannot save anything now. Does its shop still work?`, button: `Add headphones in ${place}`, column: here, act: () => here.add(headphones) },
@@ -98,7 +110,9 @@ function onPostgreSQL(columns, run, next) {
         return html`${outcome(run)} <${FollowLink} run=${run} />`;
       },
       get detail() {
-        return run.save.value && html`<pre>${rowCommand(name, columns.cart.value)}</pre>`;
+        return run.save.value && html`
+          <pre>${rowCommand(name, columns.cart.value)}</pre>
+          <p>A write is lost only if all nodes that have it die before a save. To see that, also cut ${place} off, and kill all its nodes.</p>`;
       },
       button: 'Next: prices', column: here, act: next,
     },
@@ -119,13 +133,14 @@ function outcome(/** @type {Experiment} */ run) {
   if (!save) return 'Every node that had the write was killed before a save, so it is lost. cartd’s promise covers one node at a time.';
 
   const killedFirst = kill && kill.after_ms < save.after_ms;
-  const verdict = killedFirst ? `Killing ${kill.node} lost nothing.` : 'The database was back before its node was killed.';
+  const verdict = killedFirst ? `Killing ${kill.node} lost nothing.` : `${run.write.value?.node} was still running then.`;
   return `${save.node} saved the write. ${verdict} The command below finds the cart’s row.`;
 }
 
 /** Returns the shell command that shows a cart's row in a region's database. */
 function rowCommand(/** @type {string} */ region, /** @type {string} */ cart) {
-  const query = `SELECT id, length(state) AS bytes FROM public.carts WHERE id = decode(translate('${cart}==', '-_', '+/'), 'base64')`;
+  const columns = `id, length(state) AS bytes, position('${headphones.sku}' IN state) > 0 AS has_headphones`;
+  const query = `SELECT ${columns} FROM public.carts WHERE id = decode(translate('${cart}==', '-_', '+/'), 'base64')`;
   return `${storeOf(region)?.psql} -c "${query}"`;
 }
 
@@ -154,6 +169,12 @@ function onSQLite(columns, run, next) {
   return { title, steps, progress, follow };
 }
 
+/** Reports whether a node had the write when the shopper got the response. */
+function heldAtResponse(/** @type {Experiment} */ run, /** @type {string} */ node) {
+  const { nodes = [], stores = [] } = run.response.value?.copies ?? {};
+  return [...nodes, ...stores].includes(node);
+}
+
 /** Says what a surviving node has served. */
 function servedBy(/** @type {Columns} */ { history }, /** @type {Experiment} */ run) {
   const killed = `${run.write.value?.node} is gone`;
@@ -163,7 +184,8 @@ function servedBy(/** @type {Columns} */ { history }, /** @type {Experiment} */ 
   const event = history.value?.events.find(({ id }) => id === run.id.value);
   const line = cart.line_items.find(({ id }) => id === event?.line_item_id);
   const contents = line ? `, with ${line.quantity} × ${inline(line.title ?? line.sku)}` : '';
-  return `${killed}, and ${node} serves the cart${contents}. It had the write before the shopper got a response.`;
+  const reason = heldAtResponse(run, node) ? ' It had the write before the shopper got a response.' : '';
+  return `${killed}, and ${node} serves the cart${contents}.${reason}`;
 }
 
 /**
@@ -207,7 +229,11 @@ function followWrite({ all: [here], cart, history }, run, counts) {
     else run.earlier = last.id;
   });
 
-  const show = (/** @type {Write | null} */ write) => void (run.write.value = write ?? run.write.peek());
+  const show = (/** @type {Write | null} */ write) => {
+    const failed = write?.steps.some((step) => step.kind === 'responded' && !isSuccess(step));
+    if (!write || failed) run.startOver();
+    else run.write.value = write;
+  };
   const stopWatching = effect(() => {
     const id = run.id.value;
     return id ? untracked(() => watchWrite(cart.value, id, show)) : undefined;
@@ -222,7 +248,8 @@ function followWrite({ all: [here], cart, history }, run, counts) {
 /** Reads the cart from another node of the region once the write's node is killed. It returns a function that stops trying. */
 function readAfterKill(/** @type {Columns} */ { all: [here], cart }, /** @type {Experiment} */ run) {
   const ask = coalesced(async () => {
-    const node = here.region.nodes.find((name) => name !== run.write.peek()?.node && isUp(name));
+    const survivors = here.region.nodes.filter((name) => name !== run.write.peek()?.node && isUp(name));
+    const node = survivors.find((name) => heldAtResponse(run, name)) ?? survivors.at(0);
     if (!node || !run.kill.peek() || run.served.peek()) return;
 
     const response = await read(`${baseOf(node)}/v1/carts/${cart.peek()}`).catch(() => null);

@@ -62,5 +62,5 @@ export function Steps(/** @type {{ steps: Step[] }} */ { steps }) {
           </li>`)}
       </ol>
     </div>
-    <p class="legend">This graph is the line’s OR-set, a kind of CRDT: a removal takes out only the adds that it has seen. Filled steps still count. Lines lead to the later steps that had seen them.</p>`;
+    <p class="legend">This graph is the line’s OR-set, or observed-remove set: a removal takes out only the adds that it has seen. That makes it a CRDT, whose copies merge without conflicts. Filled steps still count, and curves lead to the later steps that had seen them.</p>`;
 }

@@ -28,7 +28,7 @@ export function RegionMap() {
       <header>
         <h1>Break the network</h1>
         <p>
-          The dots on the links are gossip about who is alive, and deltas, the changes to carts.${' '}
+          The dots on the links are gossip about who is alive, and deltas, the changes to carts. Times are round trips.${' '}
           ${onPostgreSQL ? 'Nodes save snapshots of their carts in their region’s database.' : 'Each node saves a journal and snapshots in its own SQLite store.'}${' '}
           Choose a region, a node${onPostgreSQL && ', a database'} or a link.
         </p>

@@ -2,6 +2,7 @@
 // The map while it follows one write. `/map?cart=<id>&write=<dot>` opens it.
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
+import { storeOf } from '../lib/demo.js';
 import { Drawing } from '../lib/drawing.js';
 import { faulty, healAll } from '../lib/faults.js';
 import { to } from '../lib/page.js';
@@ -44,9 +45,13 @@ function withRunning(/** @type {State} */ state, /** @type {string[]} */ names) 
 }
 
 /** Explains a step's part in the design, if it has one. */
-function remark(/** @type {WriteStep} */ { kind, response }, /** @type {Write} */ { id }) {
-  if (kind === 'accepted') return `Its dot is ${id}, a replica’s id and a counter.`;
-  return response?.durability ? `Cart-Durability: ${response.durability}` : '';
+function remark(/** @type {WriteStep} */ { kind, response, whole_cart, store }, /** @type {Write} */ { id }) {
+  if (kind === 'accepted') return `Its id, called a dot, is ${id}.`;
+  if (whole_cart && !store) return 'A whole cart makes up for any missed deltas.';
+  if (!response?.durability) return '';
+
+  const nodes = /^peers=(\d+)/.exec(response.durability)?.[1];
+  return `Cart-Durability: ${response.durability}${nodes ? `, for ${nodes} nodes in all` : ''}`;
 }
 
 function Steps(/** @type {{ write: Write, shown: number, pick: (place: number) => void }} */ { write, shown, pick }) {
@@ -76,5 +81,8 @@ function Steps(/** @type {{ write: Write, shown: number, pick: (place: number) =
       ${open.map((each) => html`<li class="open"><span>open</span><p>${describeOpen(each, write)}</p></li>`)}
     </ol>
     ${lost && html`<p class="lost" role="alert">The write is lost: every node that had it was killed before a save.</p>`}
-    <p class="legend">A node responds only once a second node or a shared database has the write. Each holder keeps it until it is saved, so if one dies, another saves it.</p>`;
+    <p class="legend">
+      A node responds once a second node has the write${storeOf(write.region) && ', or the region’s database if no node does in time'}.${' '}
+      Each keeps it until it is saved, so it is lost only if all of them die before that.
+    </p>`;
 }
