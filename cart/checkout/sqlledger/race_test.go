@@ -50,9 +50,8 @@ func (a arena) race(r, rival request) outcome {
 		a.atGate("SELECT pg_advisory_lock($1)", gate)
 		running.Go(func() {
 			defer close(rivalReturned)
-			a.intercept(rival, func(t sqlledger.Transaction) sqlledger.Transaction {
-				return append(slices.Clip(t), contents, waitAtGate)
-			})
+			_, err := a.intercept(rival, appending(contents, waitAtGate))
+			a.Check(err)
 		})
 		rivalPID := a.awaitBlockedBy(gate, rivalReturned)
 
