@@ -105,11 +105,15 @@ const advance = (/** @type {Page} */ page, /** @type {string} */ name) => guide(
 inBrowser('the guide leads from the merge to the experiment', desktop, async (page) => {
   await openHealthy(page);
   const first = page.getByRole('group', { name: 'The first minute' });
-  for (const name of ['Cut Europe off', 'Remove the mug in Europe', 'Add a mug in the United States']) await first.getByRole('button', { name }).click();
+  await first.getByRole('button', { name: 'Cut Europe off' }).click();
 
-  // Until the nodes give up a link, they would send its deltas again.
+  // Until the nodes give up a link, they queue deltas for it.
   const linkIsDown = (/** @type {any} */ { from, to, round_trip_ms }) => ![from, to].includes('eu') || round_trip_ms === 0;
   await eventually(async () => assert.ok((await demoState(page)).links.every(linkIsDown)), 60_000);
+
+  for (const name of ['Remove the mug in Europe', 'Add a mug in the United States']) await first.getByRole('button', { name }).click();
+  await first.getByRole('button', { name: 'Connect Europe again' }).waitFor();
+  await eventually(async () => assert.ok((await demoState(page)).stores.every((/** @type {any} */ store) => store.unsaved_carts === 0)));
 
   await first.getByRole('button', { name: 'Connect Europe again' }).click();
   await first.getByRole('button', { name: 'Next: kill a node' }).click({ timeout: 60_000 });
