@@ -72,7 +72,7 @@ func (s *Sender) request(ctx context.Context, e sqlledger.Event) (*http.Request,
 	if err != nil {
 		return nil, err
 	}
-	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
+	timestamp := strconv.FormatInt(s.opts.Now().Unix(), 10)
 	request.Header = http.Header{
 		"Content-Type":      {"application/json"},
 		"User-Agent":        {"cartd"},

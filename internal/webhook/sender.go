@@ -35,7 +35,7 @@ type Outbox interface {
 
 var _ Outbox = (*sqlledger.Ledger)(nil)
 
-// Options configures a [Sender]. Logger and Timeout are optional.
+// Options configures a [Sender]. Logger, Timeout and Now are optional.
 type Options struct {
 	URL     string
 	Secrets func() Secrets // called for each attempt
@@ -43,6 +43,9 @@ type Options struct {
 	Render  func(*checkout.Checkout) []byte // renders a checkout as JSON
 	Logger  *slog.Logger
 	Timeout time.Duration // for each call to the outbox; at least 2 s is used
+
+	// Now is the clock for the times that others compare with theirs: those of leases, retries and signatures.
+	Now func() time.Time
 }
 
 // Stats counts a sender's delivery attempts. GivenUp counts the failed attempts after which an event was given up;
@@ -77,6 +80,9 @@ type Sender struct {
 func NewSender(opts Options) *Sender {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.Timeout = max(opts.Timeout, outboxTimeout)
+	if opts.Now == nil {
+		opts.Now = time.Now
+	}
 	return &Sender{
 		opts:       opts,
 		client:     newClient(new(net.Dialer).DialContext),
@@ -130,10 +136,10 @@ func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outco
 		o.Delivered = true
 		s.reportDropped(e)
 	case ctx.Err() != nil && !errors.As(err, new(statusError)): // aborted by shutdown, so the attempt does not count
-		o.Due = time.Now()
+		o.Due = s.opts.Now()
 	default:
 		o.Tries++
-		o.Due, o.Failure = nextAttempt(o.Tries, err, time.Now()), fmt.Sprintf("%.*v", maxFailure, err)
+		o.Due, o.Failure = nextAttempt(o.Tries, err, s.opts.Now()), fmt.Sprintf("%.*v", maxFailure, err)
 		s.report(o)
 	}
 	return o

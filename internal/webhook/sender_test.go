@@ -35,7 +35,8 @@ type world struct {
 	conns      chan net.Conn
 	dials      atomic.Int64
 	poll       time.Duration
-	logger     *slog.Logger // writes to log
+	now        func() time.Time // the senders' clock, or nil
+	logger     *slog.Logger     // writes to log
 	log        strings.Builder
 
 	mu    sync.Mutex
@@ -117,7 +118,7 @@ func (w *world) start() (s *Sender, stop func()) {
 	w.Check(err)
 	s = NewSender(Options{
 		URL: "http://localhost/token", Secrets: func() Secrets { return secrets }, Outbox: w,
-		Logger: w.logger,
+		Logger: w.logger, Now: w.now,
 		Render: func(c *checkout.Checkout) []byte { return fmt.Appendf(nil, "%q", c.ID) },
 	})
 	s.pollEvery = w.poll

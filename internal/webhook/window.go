@@ -81,13 +81,14 @@ func (w *window) fill(ctx context.Context) error {
 	}
 	leaseCtx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
-	events, err := w.opts.Outbox.LeaseLimited(leaseCtx, now, now.Add(lease), free, max(0, maxAbandoned-len(w.abandoned)))
+	leasedAt := w.opts.Now()
+	events, err := w.opts.Outbox.LeaseLimited(leaseCtx, leasedAt, leasedAt.Add(lease), free, max(0, maxAbandoned-len(w.abandoned)))
 	w.leased += len(events)
 	for _, e := range events {
 		if e.Type == sqlledger.Abandoned {
 			w.abandoned[e.ID] = true
 		}
-		w.noteWait(now, e)
+		w.noteWait(now, e, leasedAt.Sub(e.At))
 		w.start(ctx, e)
 	}
 
@@ -102,9 +103,9 @@ func (w *window) fill(ctx context.Context) error {
 }
 
 // noteWait records a paid order whose first attempt has waited long for a free place.
-func (w *window) noteWait(now time.Time, e sqlledger.Event) {
+func (w *window) noteWait(now time.Time, e sqlledger.Event, age time.Duration) {
 	isNewOrder := e.Type == sqlledger.Completed && e.Tries == 0
-	wait := min(now.Sub(e.At), now.Sub(w.hadRoomAt)) // any earlier wait had another cause, such as an outage
+	wait := min(age, now.Sub(w.hadRoomAt)) // any earlier wait had another cause, such as an outage
 	if isNewOrder && wait >= notableWait {
 		w.paced.Store(&PacedOrder{SentAt: now, Wait: wait, InFlight: w.leased})
 	}
