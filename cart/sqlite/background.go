@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	checkEvery = time.Second // interval between checks of the write-ahead log's size
+	checkEvery = time.Second // interval between checks of the files and of the write-ahead log's size
 	pageSize   = 4096        // in bytes; SQLite's default
 )
 
@@ -34,6 +34,7 @@ func (s *Store) background() {
 		case now := <-ticker.C:
 			due = now.Sub(last) >= s.opts.SnapshotEvery
 		}
+		s.checkFiles()
 		err := s.boundLog()
 		if due {
 			if e := s.round(); err == nil {

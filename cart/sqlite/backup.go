@@ -92,8 +92,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := f.Sync(); err != nil {
 		return saved, err
 	}
-	// Unlike a rename, a link does not overwrite a file that was created in the meantime.
-	if err := os.Link(f.Name(), file); errors.Is(err, fs.ErrExist) {
+	if err := f.publish(file); errors.Is(err, fs.ErrExist) {
 		return saved, existsError(file)
 	} else if err != nil {
 		return saved, err

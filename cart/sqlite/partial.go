@@ -27,7 +27,8 @@ var (
 // partialBackup is a backup that does not have its final name yet.
 type partialBackup struct {
 	*os.File
-	lock *os.File // nil if the file system has no locks
+	lock    *os.File // nil if the file system has no locks
+	renamed bool
 }
 
 // createPartial creates an empty partial backup beside file. Only its owner can read it.
@@ -46,8 +47,39 @@ func createPartial(file string) (*partialBackup, error) {
 	return p, nil
 }
 
+// link is replaced in tests.
+var link = os.Link
+
+// publish gives the backup its final name. The error wraps [fs.ErrExist] if a file with that name was created meanwhile.
+func (p *partialBackup) publish(file string) error {
+	err := link(p.Name(), file)
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		return err
+	}
+
+	// File systems without hard links report that in many ways. A rename overwrites, so reserve the name first.
+	reserved, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	err = reserved.Close()
+	if err == nil {
+		err = os.Rename(p.Name(), file)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(file))
+	}
+
+	p.renamed = true
+	return nil
+}
+
+// remove closes the backup, and removes its temporary name.
 func (p *partialBackup) remove() error {
 	defer p.unlock()
+	if p.renamed {
+		return p.Close()
+	}
 	return errors.Join(p.Close(), os.Remove(p.Name()))
 }
 

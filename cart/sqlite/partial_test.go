@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -46,4 +47,29 @@ func TestBackupRemovesPartialFilesWithoutALock(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantFiles(t, backups, ".cartd-20260702T030000Z.db.18.part", ".film.20.part", "nightly")
+}
+
+func TestBackupWithoutHardLinks(t *testing.T) {
+	dir, to := t.TempDir(), t.TempDir()
+	b := newBasket()
+	commit(t, open(t, dir), b.add(t, "apples"))
+	t.Cleanup(func() { link = os.Link })
+
+	link = func(string, string) error { return fs.ErrPermission }
+	if _, err := Backup(background, dir, filepath.Join(to, databaseName)); err != nil {
+		t.Fatal(err)
+	}
+	wantFiles(t, to, databaseName)
+
+	// Another program takes the name while the backup runs.
+	link = func(_, file string) error { return errors.Join(fs.ErrPermission, os.WriteFile(file, []byte("other"), 0o600)) }
+	taken := filepath.Join(to, "taken")
+	if _, err := Backup(background, dir, taken); !errors.Is(err, fs.ErrExist) {
+		t.Errorf("got %v, want %v", err, fs.ErrExist)
+	}
+	if content, _ := os.ReadFile(taken); string(content) != "other" {
+		t.Errorf("the other file was overwritten with %d bytes", len(content))
+	}
+	wantFiles(t, to, databaseName, "taken")
+	wantState(t, open(t, to), b)
 }

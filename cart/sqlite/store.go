@@ -17,6 +17,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/fileutil"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.
@@ -56,7 +57,8 @@ type Store struct {
 	opts    Options
 	log     *slog.Logger
 	lock    *os.File
-	scratch string // temporary directory that Close removes, or ""
+	files   fileutil.DeletionWatch // of the database, the journal and the lock
+	scratch string                 // temporary directory that Close removes, or ""
 
 	wrapFile func(*os.File) file // adapts the journal's files; tests replace it to inject faults
 
@@ -160,7 +162,19 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	return s.replay(ctx, dir)
+	if err := s.replay(ctx, dir); err != nil {
+		return err
+	}
+
+	s.files = fileutil.WatchDeletion(filepath.Join(dir, databaseName), journalName(dir, 0), journalName(dir, 1), filepath.Join(dir, lockName))
+	return nil
+}
+
+// checkFiles fails the store if one of its files has been deleted. Without its lock, a second process could open it.
+func (s *Store) checkFiles() {
+	if err := s.files.Check(); err != nil {
+		_ = s.fail("a check of its files", err) // callers use Err
+	}
 }
 
 // replay loads the journal's changes into s.pending, and opens the journal for appending.
@@ -202,6 +216,7 @@ func (s *Store) Close() error {
 	}
 	close(s.stop)
 	<-s.done
+	s.checkFiles() // the journal is removed by name, which may now be that of a copy
 	err := s.Err()
 	if s.scratch != "" { // the copy is about to be removed, and its disk may be full
 		return errors.Join(err, s.release())
@@ -241,6 +256,7 @@ func (s *Store) release() error {
 	if s.journal != nil {
 		errs = append(errs, s.journal.close())
 	}
+	errs = append(errs, s.files.Close())
 	if s.lock != nil {
 		errs = append(errs, s.lock.Close())
 	}

@@ -48,3 +48,15 @@ func MaxOpen() int {
 	}
 	return int(min(limit.Cur, math.MaxInt))
 }
+
+func linkCount(f *os.File) (links uint64, known bool) {
+	info, err := f.Stat()
+	if err != nil {
+		return 0, false
+	}
+	stat, known := info.Sys().(*syscall.Stat_t)
+	if !known {
+		return 0, false
+	}
+	return uint64(stat.Nlink), true //nolint:unconvert // its type depends on the system
+}

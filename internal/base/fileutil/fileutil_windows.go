@@ -1,6 +1,7 @@
 package fileutil
 
 import (
+	"errors"
 	"io/fs"
 	"math"
 	"os"
@@ -27,3 +28,8 @@ func Owns(fs.FileInfo) bool { return true }
 
 // MaxOpen returns math.MaxInt, because there is no limit on open files.
 func MaxOpen() int { return math.MaxInt }
+
+// openToWatch always fails: a file that is in use cannot be deleted.
+func openToWatch(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func linkCount(*os.File) (links uint64, known bool) { return 0, false }

@@ -1,0 +1,85 @@
+//go:build !windows
+
+package sqlite
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"cartd/internal/testutil"
+)
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestDeletedFileFailsTheStore(t *testing.T) {
+	for _, name := range []string{databaseName, lockName, journalName("", 0), journalName("", 1)} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			s := open(t, dir)
+			must(t, os.Remove(filepath.Join(dir, name)))
+			testutil.Sleep(checkEvery)
+
+			err := s.Err()
+			if err == nil || !strings.Contains(err.Error(), name+" was deleted or replaced") {
+				t.Fatalf("after the removal of %s: got %v, want a failure that names it", name, err)
+			}
+			wantFailed(t, s, err)
+		})
+	}
+}
+
+// The store is closed before its periodic check, and its path now leads to a copy.
+func TestCloseLeavesACopyAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, copied := filepath.Join(t.TempDir(), "data"), t.TempDir()
+		s := open(t, dir)
+		b := newBasket()
+		commit(t, s, b.add(t, "apples"))
+		synctest.Wait()
+
+		must(t, os.CopyFS(copied, os.DirFS(dir)), os.RemoveAll(dir), os.Symlink(copied, dir))
+		if err := s.Close(); err == nil {
+			t.Error("Close reports no error")
+		}
+		wantState(t, open(t, copied), b)
+	})
+}
+
+func TestFilesThatKeepANameAreFine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := t.TempDir()
+		path := func(name string) string { return filepath.Join(root, name) }
+		must(t, os.Mkdir(path("disk"), 0o700), os.Symlink(path("disk"), path("data")))
+		s := open(t, path("data"))
+		b := newBasket()
+
+		for what, change := range map[string]func(){
+			"a second name": func() { must(t, os.Link(path("data/"+databaseName), path("name")), os.Remove(path("name"))) },
+			"a new mode":    func() { must(t, os.Chmod(path("data/"+databaseName), 0o640)) },
+			"a backup":      func() { backedUp(t, path("data")) },
+			"a scrub":       func() { must(t, s.Scrub(background)) },
+			"a renamed directory": func() {
+				must(t, os.Rename(path("disk"), path("other")), os.Remove(path("data")), os.Symlink(path("other"), path("data")))
+			},
+		} {
+			change()
+			testutil.Sleep(checkEvery)
+			if err := s.Err(); err != nil {
+				t.Fatalf("after %s: %v", what, err)
+			}
+			commit(t, s, b.add(t, what))
+		}
+
+		closeStore(t, s)
+		wantState(t, open(t, path("data")), b)
+	})
+}
