@@ -16,6 +16,8 @@ const (
 	exitFailing exitCode = 4
 )
 
+const lateOrdersFlag = "fail-on-late-orders"
+
 func membersCommand(environ []string) *cobra.Command {
 	cmd := statusQueryCommand(environ, &cobra.Command{
 		Use:   "members",
@@ -36,7 +38,8 @@ func membersCommand(environ []string) *cobra.Command {
 }
 
 func statusCommand(environ []string) *cobra.Command {
-	return statusQueryCommand(environ, &cobra.Command{
+	var failOnLateOrders bool
+	cmd := statusQueryCommand(environ, &cobra.Command{
 		Use:   "status",
 		Short: "Show a region's health and any problems",
 		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
@@ -56,8 +59,18 @@ func statusCommand(environ []string) *cobra.Command {
 		case status.AtRisk:
 			return exitAtRisk
 		}
+
+		if failOnLateOrders && status.HasLateOrders(up) {
+			fmt.Fprintf(w, "\n--%s: paid orders have not reached the shop\n", lateOrdersFlag)
+			return exitAtRisk
+		}
 		return nil
 	})
+
+	cmd.Flags().BoolVar(&failOnLateOrders, lateOrdersFlag, false,
+		"exit with 3 instead of 0 if the webhook of a paid order is over 10 minutes late, or was given up; ignored with --json")
+	program.NoVariable(cmd.Flags().Lookup(lateOrdersFlag))
+	return cmd
 }
 
 // statusQueryCommand adds --admin, --all and --json to cmd, and makes it fetch the nodes' statuses and print them with show.

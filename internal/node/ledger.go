@@ -13,6 +13,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/internal/base/fileutil"
 )
 
 // HasLedger reports whether the node has a ledger. It has one if LedgerURL is set, or if all nodes share its store. The
@@ -43,8 +44,15 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.onStop(stopTimeout, func(context.Context) error { return s.ledger.Close() })
+	n.onStop(stopTimeout, func(context.Context) error { return errors.Join(s.ledger.Close(), s.file.Close()) })
 	return nil
+}
+
+// checkLedgerFile fails the node if the ledger's file has been deleted, because further orders would be lost with it.
+func (n *Node) checkLedgerFile() {
+	if err := n.sales.file.Check(); err != nil {
+		n.abort(err)
+	}
 }
 
 // openLedgerFile opens the SQLite ledger in the data directory. If the file cannot be opened, it returns a ledger that
@@ -52,10 +60,14 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 // returns an error only if ctx is done or the schema is from a newer release.
 func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlledger.Ledger, error) {
 	l, err := fileledger.Open(ctx, n.config.DataDir, o)
-	fatal := ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema)
-	if err == nil || fatal {
-		return l, err
+	if err == nil {
+		n.sales.file = fileutil.WatchDeletion(n.sales.location)
+		return l, nil
 	}
+	if ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema) {
+		return nil, err
+	}
+
 	n.log.Error("cannot open the ledger, so checkout is unavailable; repair or restore the file, and restart the node", "error", err)
 	n.sales.openErr = err
 	return sqlledger.New(unopenedLedger{err}, o, nil), nil

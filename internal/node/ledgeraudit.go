@@ -2,19 +2,13 @@ package node
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 )
 
 const (
@@ -159,111 +153,4 @@ func (a *ledgerAuditor) loss() string {
 		ids[i] = fmt.Sprintf("%.8s", id)
 	}
 	return "emptied, replaced or rolled back (ledger " + strings.Join(ids, ", ") + ")"
-}
-
-const (
-	ledgerNoteName = "cartd-ledger.json"
-	maxLedgerNote  = 4 << 10 // bytes
-)
-
-// ledgerNoteStore is a cart store that can also hold the ledger's fingerprint, as an opaque note.
-type ledgerNoteStore interface {
-	LedgerNote(ctx context.Context) ([]byte, error)
-	PutLedgerNote(ctx context.Context, note []byte) error
-	Inspect(ctx context.Context) error
-	Landmarks() *postgres.Landmarks
-}
-
-var _ ledgerNoteStore = (*postgres.Store)(nil)
-
-// ledgerFingerprintStore saves the ledger's fingerprint in the carts' database and in the data directory, whichever the
-// node has. The file is needed if one database holds both the carts and the ledger, because it survives when that
-// database is emptied.
-type ledgerFingerprintStore struct {
-	db  ledgerNoteStore // nil if the node has no database
-	dir string          // empty if the node has no data directory
-	log *slog.Logger
-}
-
-func (n *Node) ledgerFingerprintStore() ledgerFingerprintStore {
-	m := ledgerFingerprintStore{log: n.log}
-	m.db, _ = store.As[ledgerNoteStore](n.store)
-	if n.config.usesDataDir() {
-		m.dir = n.config.DataDir
-	}
-	return m
-}
-
-// load returns the saved fingerprint, or the zero value. If the two copies name different ledgers, the database wins, because
-// the data directory may come from another installation.
-func (m ledgerFingerprintStore) load(ctx context.Context) (sqlledger.Fingerprint, error) {
-	var shared sqlledger.Fingerprint
-	if m.db != nil {
-		note, err := m.db.LedgerNote(ctx)
-		if err != nil {
-			return shared, err
-		}
-		shared = m.decode(note, nil)
-	}
-	local := m.decode(m.readFile())
-	if local.ID == shared.ID { // a peer may have saved an older receipt, and older releases save none
-		local.Receipt = max(local.Receipt, shared.Receipt)
-		shared.Receipt = local.Receipt
-	}
-	switch {
-	case local.ID == "":
-	case shared.ID == "" && m.db != nil:
-		return m.unlessForeign(ctx, local)
-	case shared.ID == "", local.ID == shared.ID && local.Latest > shared.Latest:
-		return local, nil
-	}
-	return shared, nil
-}
-
-// unlessForeign returns f, the fingerprint from the file, unless the data directory was last used with another
-// database. In that case it deletes the file and returns the zero value, because the stale fingerprint would mark the
-// live ledger as incomplete for all nodes.
-func (m ledgerFingerprintStore) unlessForeign(ctx context.Context, f sqlledger.Fingerprint) (sqlledger.Fingerprint, error) {
-	if err := m.db.Inspect(ctx); err != nil {
-		return sqlledger.Fingerprint{}, err
-	}
-	if m.db.Landmarks().Foreign() {
-		return sqlledger.Fingerprint{}, os.Remove(filepath.Join(m.dir, ledgerNoteName))
-	}
-	return f, nil
-}
-
-func (m ledgerFingerprintStore) readFile() ([]byte, error) {
-	if m.dir == "" {
-		return nil, nil
-	}
-	return readNote(m.dir, ledgerNoteName, maxLedgerNote)
-}
-
-// decode parses a saved fingerprint. It returns the zero value if note is nil or invalid, or if err, the error from
-// reading it, is not nil.
-func (m ledgerFingerprintStore) decode(note []byte, err error) (f sqlledger.Fingerprint) {
-	if err == nil && note != nil {
-		err = json.Unmarshal(note, &f)
-	}
-	if err != nil {
-		m.log.Warn("cannot read a saved fingerprint of the ledger; ignoring it, so checkouts lost while all nodes were down may go unnoticed",
-			"error", err)
-		return sqlledger.Fingerprint{}
-	}
-	return f
-}
-
-func (m ledgerFingerprintStore) save(ctx context.Context, f sqlledger.Fingerprint) error {
-	note, err := json.Marshal(f)
-	if err != nil {
-		return err
-	}
-	if m.dir != "" {
-		err = writeNote(m.dir, ledgerNoteName, json.RawMessage(note))
-	}
-	if m.db != nil {
-		err = errors.Join(err, m.db.PutLedgerNote(ctx, note))
-	}
-	return err
 }

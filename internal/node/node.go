@@ -69,6 +69,8 @@ type Node struct {
 	losses          metrics.Losses
 	running         context.Context // canceled when Stop begins
 	halt            context.CancelFunc
+	aborted         context.Context // canceled if the node must stop serving at once; its cause says why
+	abort           context.CancelCauseFunc
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr
@@ -86,6 +88,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	n := &Node{log: log, config: c, serveErrs: make(chan error, 3), files: make(map[string]*reload.Watch)}
 	n.metrics = metrics.NewRegistry(n.Status, &n.losses)
 	n.running, n.halt = context.WithCancel(context.WithoutCancel(ctx))
+	n.aborted, n.abort = context.WithCancelCause(context.Background())
 	defer func() {
 		if err == nil {
 			return
@@ -199,7 +202,8 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 	}
 }
 
-// Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, it returns that error.
+// Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, or the ledger's file is
+// deleted, it returns that error.
 func (n *Node) Wait(ctx context.Context) error {
 	var storeFailure <-chan struct{}
 	f, ok := store.As[backgroundWriter](n.store)
@@ -211,6 +215,8 @@ func (n *Node) Wait(ctx context.Context) error {
 		return nil
 	case err := <-n.serveErrs:
 		return err
+	case <-n.aborted.Done():
+		return context.Cause(n.aborted)
 	case <-n.service.Failed():
 		return storeFailed(n.service.Err())
 	case <-storeFailure:

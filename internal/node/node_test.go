@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -32,6 +33,13 @@ func await(t *testing.T, what string, holds func() bool) {
 		case <-deadline:
 			t.Fatalf("timed out waiting until %s", what)
 		}
+	}
+}
+
+func mustSucceed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
+	"cartd/internal/base/fileutil"
 	"cartd/internal/engine/task"
 	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
@@ -27,13 +28,15 @@ const (
 // sales holds a node's checkout service, its ledger, and the parts that monitor the ledger and send webhooks.
 type sales struct {
 	checkouts  atomic.Pointer[checkout.Service]
-	ledger     *sqlledger.Ledger // nil if there is no ledger, or if Hooks.Ledger replaces it
-	location   string            // file path or database address, without a password
-	openErr    error             // set if the ledger file could not be opened
+	ledger     *sqlledger.Ledger      // nil if there is no ledger, or if Hooks.Ledger replaces it
+	location   string                 // file path or database address, without a password
+	openErr    error                  // set if the ledger file could not be opened
+	file       fileutil.DeletionWatch // of the ledger's file, if it has one
 	gate       gate
 	auditor    ledgerAuditor
 	counts     atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
 	refunds    atomic.Pointer[[]watch.Refund]  // the oldest that were owed or withheld then
+	lateOrders atomic.Int64                    // paid orders whose webhook was late or given up then
 	webhooks   *webhook.Sender                 // nil if webhooks are disabled
 	standIns   []replication.Member            // the followers that last relieved this node; only for reviewFollowers
 	identified bool                            // a health check has identified the ledger's server; only for reviewFollowers
@@ -142,8 +145,14 @@ func (n *Node) startSales() *checkout.Service {
 
 func (n *Node) watchLedger() {
 	s := &n.sales
-	n.background(func(ctx context.Context) { every(ctx, identifyLedgerEvery, func() { s.identify(ctx) }) })
-	n.background(func(ctx context.Context) { every(ctx, countLedgerEvery, func() { s.count(ctx) }) })
+	sendsWebhooks := n.config.Checkout.WebhookURL != ""
+	n.background(func(ctx context.Context) {
+		every(ctx, identifyLedgerEvery, func() {
+			n.checkLedgerFile()
+			s.identify(ctx)
+		})
+	})
+	n.background(func(ctx context.Context) { every(ctx, countLedgerEvery, func() { s.count(ctx, sendsWebhooks) }) })
 	n.background(s.auditor.run)
 	if n.region != nil {
 		n.background(s.gate.follow)
@@ -161,12 +170,32 @@ func (s *sales) identify(ctx context.Context) {
 	}
 }
 
-func (s *sales) count(ctx context.Context) {
+func (s *sales) count(ctx context.Context, sendsWebhooks bool) {
 	ctx, cancel := context.WithTimeout(ctx, countLedgerEvery)
 	defer cancel()
-	if counts, err := s.polled().Stats(ctx); err == nil {
-		s.listRefunds(ctx, counts.Watches)
-		s.counts.Store(&counts)
+	counts, err := s.polled().Stats(ctx)
+	if err != nil {
+		return
+	}
+
+	s.listRefunds(ctx, counts.Watches)
+	if sendsWebhooks { // otherwise the shop has turned them off, and awaits none
+		s.countLateOrders(ctx, &counts)
+	}
+	s.counts.Store(&counts)
+}
+
+// countLateOrders updates s.lateOrders. It runs a statement only if counts show a late event of any type.
+func (s *sales) countLateOrders(ctx context.Context, counts *sqlledger.Stats) {
+	deadline := time.Now().Add(-status.LateWebhook)
+	anyLate := counts.Unsent > 0 && counts.OldestUnsent.Before(deadline)
+	if !anyLate && counts.GivenUp == 0 {
+		s.lateOrders.Store(0)
+		return
+	}
+
+	if late, err := s.ledger.LateOrders(ctx, deadline); err == nil {
+		s.lateOrders.Store(late)
 	}
 }
 
@@ -175,6 +204,7 @@ func (n *Node) sendWebhooks() {
 	n.sales.webhooks = webhook.NewSender(webhook.Options{
 		URL: c.WebhookURL, Secrets: func() webhook.Secrets { return *n.secrets.Load() },
 		Outbox: n.sales.polled(), Render: api.CheckoutJSON, Logger: n.log, Timeout: 2 * c.LedgerTimeout,
+		Now: func() time.Time { return n.service.Moment().Time },
 	})
 	n.background(n.sales.webhooks.Run)
 }
@@ -220,6 +250,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		report.Payments.Pending, report.Payments.Overdue, report.Payments.Slow = l.PendingPayments, l.OverduePayments, l.SlowPayments
 		report.Webhooks = status.Webhooks{
 			Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, Retrying: l.Retrying, RetryCause: l.RetryCause, GivenUp: l.GivenUp,
+			LateOrders: s.lateOrders.Load(),
 		}
 	}
 	if s.webhooks != nil {

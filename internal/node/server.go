@@ -83,7 +83,9 @@ func (n *Node) runServer(l net.Listener, server *http.Server) {
 // serveClients serves the API and the web pages on the public listener.
 func (n *Node) serveClients(public net.Listener, o api.Options) {
 	c, log := &n.config, n.log
+	limits := c.Public.edgeOptions(log)
 	o.Guard, o.Streams, o.Logger = c.Public.Guard, &n.streams, log
+	o.Guard.Streams = c.Public.streamsWithin(limits.Connections, log)
 	o.SharedAddress = n.sharedAddress.record
 	o.UntrustedProxy = n.untrustedProxy.record
 	o.Metrics = prometheus.WrapRegistererWithPrefix(metrics.HTTPPrefix, n.metrics)
@@ -99,7 +101,7 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	n.public = &http.Server{Handler: n.withConnectionClose(c.withSecurityHeaders(site)), MaxHeaderBytes: maxHeaderBytes}
 	n.configureServer(n.public)
 	n.public.IdleTimeout = c.Public.IdleTimeout
-	guarded := edge.Guard(n.public, public, c.Public.edgeOptions(log))
+	guarded := edge.Guard(n.public, public, limits)
 	n.metrics.MustRegister(metrics.Listener(guarded))
 	n.runServer(guarded, n.public)
 }
@@ -173,4 +175,18 @@ func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
 		o.TLS = c.Certificate.TLSConfig()
 	}
 	return o
+}
+
+// streamsWithin returns the limit on event streams for the connections that the open-file limit allows. If the streams could
+// take them all, it leaves a tenth for other requests.
+func (c *Public) streamsWithin(connections int, log *slog.Logger) int {
+	lowered := connections < c.MaxConnections
+	if !lowered || c.Guard.Streams < connections {
+		return c.Guard.Streams
+	}
+
+	streams := max(1, connections*9/10)
+	log.Warn("open-file limit is too low for --max-streams; capping event streams at nine tenths of the connections; "+
+		"raise the limit or lower the flag", "streams", streams)
+	return streams
 }

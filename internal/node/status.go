@@ -204,7 +204,17 @@ func fillCommits(doc *status.Document, s cart.Stats) {
 	doc.Store.StalledBy = errorText(s.StalledBy)
 	doc.Store.RefusedCarts = s.RefusedCarts
 	doc.Store.RefusedBy = errorText(s.RefusedBy)
+
+	// A commit to SQLite has no timeout, so it never reports a disk that hangs.
+	hangs := doc.Store.Kind == "sqlite" && s.StalledBy == nil && s.OldestUnsaved > hungDiskAfter
+	if hangs {
+		doc.Store.StalledSince = doc.Time.Add(-s.OldestUnsaved)
+		doc.Store.StalledBy = "writes to the disk do not finish; check the disk of --data-dir, and the kernel's log"
+	}
 }
+
+// hungDiskAfter is how long a change must have waited for a local store. Its request has failed long before.
+const hungDiskAfter = 10 * time.Second
 
 func fillCluster(doc *status.Document, s gossip.NodeStatus, needed int) {
 	self := memberStatus(s.Self)

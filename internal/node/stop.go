@@ -73,7 +73,11 @@ func (n *Node) drain(ctx context.Context) error {
 		n.region.SetState(replication.Draining)
 		_, _ = n.writeSpill() // writeSpill logs any error
 	}
-	<-ctx.Done()
+
+	select {
+	case <-ctx.Done():
+	case <-n.aborted.Done():
+	}
 	return nil
 }
 

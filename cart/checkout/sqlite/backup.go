@@ -34,13 +34,16 @@ func Backup(ctx context.Context, dir, into string) error {
 }
 
 // copyTables copies all ledger tables with their keys. It omits other indexes, which a restore does not need.
+//
+// The copy has such tables already if the carts' file was once a backup itself.
 func copyTables(tx *sql.Tx) error {
 	tables, err := collect(tx.Query("SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name LIKE 'cartd_ledger%'"))
 	if err != nil {
 		return err
 	}
 	for _, t := range tables {
-		if _, err := tx.Exec(fmt.Sprintf("%[2]s; INSERT INTO main.%[1]q SELECT * FROM source.%[1]q", t...)); err != nil {
+		const replace = "DROP TABLE IF EXISTS main.%[1]q; %[2]s; INSERT INTO main.%[1]q SELECT * FROM source.%[1]q"
+		if _, err := tx.Exec(fmt.Sprintf(replace, t...)); err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
+	"cartd/internal/base/fileutil"
 )
 
 var (
@@ -103,6 +104,12 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 func isDiskError(err error) bool {
 	primary := codeOf(err) & 0xff
 	return primary == sqlite3.SQLITE_FULL || primary == sqlite3.SQLITE_IOERR
+}
+
+// cannotCreateFiles reports whether err means that the disk of dir has no room for the write-ahead log, as on a full XFS or
+// without free inodes. SQLite returns the same code for wrong permissions.
+func cannotCreateFiles(err error, dir string) bool {
+	return codeOf(err)&0xff == sqlite3.SQLITE_CANTOPEN && fileutil.CheckSpace(dir) != nil
 }
 
 // codeOf returns the extended result code of a SQLite error, or 0 for any other error.

@@ -74,7 +74,8 @@ func openFile(ctx context.Context, file string) (*database, error) {
 		d.reports = newConnection(reports)
 		err = d.setUp(ctx)
 	}
-	if err != nil && !isDiskError(err) {
+	diskFull := isDiskError(err) || cannotCreateFiles(err, filepath.Dir(file))
+	if err != nil && !diskFull {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, d.Close()))
 	}
 	return d, nil

@@ -133,6 +133,16 @@ func (l *Ledger) Undelivered(ctx context.Context) (events []Event, err error) {
 	return events, err
 }
 
+// LateOrders counts the undelivered checkout.completed events that were given up, or that occurred before the deadline.
+func (l *Ledger) LateOrders(ctx context.Context, deadline time.Time) (int64, error) {
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"deadline": millis(deadline)},
+		"SELECT count(*) FROM cartd_ledger_outbox WHERE type = '"+string(Completed)+"' AND (due_at IS NULL OR occurred_at < @deadline)")
+	if err != nil {
+		return 0, err
+	}
+	return as[int64](rows[0][0]), nil
+}
+
 // Resend makes an event due now and resets its attempt count. It can also recreate a delivered checkout.opened or
 // checkout.completed event. For any other id that is not in the outbox, it returns ErrNoEvent.
 func (l *Ledger) Resend(ctx context.Context, id string, now time.Time) error {

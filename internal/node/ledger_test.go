@@ -1,0 +1,84 @@
+//go:build !windows
+
+package node
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	fileledger "cartd/cart/checkout/sqlite"
+)
+
+// shopConfig returns the configuration of a single server that lets tests open checkouts.
+func shopConfig(t *testing.T) Config {
+	c := standaloneConfig(t)
+	c.Dev = true
+	c.Checkout.LedgerTimeout = time.Minute
+	return c
+}
+
+func mustOpenCheckout(t *testing.T, n *Node) {
+	t.Helper()
+	if code := openCheckout(t, n); code != http.StatusCreated {
+		t.Fatalf("opening a checkout has the status %d", code)
+	}
+}
+
+func TestDeletedLedgerStopsTheNode(t *testing.T) {
+	c := shopConfig(t)
+	c.Cluster.DrainTime = time.Hour // further orders would be lost, so the node must not wait for it
+	n := mustStart(t, c)
+	mustOpenCheckout(t, n)
+
+	file := filepath.Join(c.DataDir, fileledger.FileName)
+	mustSucceed(t, os.WriteFile(file+".new", nil, 0o600), os.Rename(file+".new", file))
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := n.Wait(ctx); err == nil || !strings.Contains(err.Error(), "ledger.db was deleted or replaced") {
+		n.abort(nil)
+		t.Fatalf("got %v, want an error that names the ledger", err)
+	}
+
+	mustSucceed(t, n.Stop())
+	if _, err := os.Stat(file + "-wal"); err != nil {
+		t.Errorf("the stop has removed the write-ahead log, which may belong to the new file: %v", err)
+	}
+}
+
+func TestCartsWithoutTheirLedger(t *testing.T) {
+	for _, test := range []struct {
+		name       string
+		sells      bool
+		removed    []string
+		incomplete bool
+	}{
+		{"only cartd.db is left", true, []string{fileledger.FileName, ledgerNoteName}, true},
+		{"the ledger is intact", true, []string{ledgerNoteName}, false},
+		{"the ledger had no checkout", false, []string{fileledger.FileName, ledgerNoteName}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := shopConfig(t)
+			n := mustStart(t, c)
+			if test.sells {
+				mustOpenCheckout(t, n)
+			}
+			mustSucceed(t, n.Stop())
+
+			for _, name := range test.removed {
+				mustSucceed(t, os.RemoveAll(filepath.Join(c.DataDir, name)))
+			}
+
+			n = mustStart(t, c)
+			await(t, "the ledger is audited", func() bool { return n.sales.auditor.missing.Load() != nil })
+			if got := n.Status().Checkout.Incomplete; (got != "") != test.incomplete {
+				t.Errorf("got the loss %q, want one: %v", got, test.incomplete)
+			}
+		})
+	}
+}
