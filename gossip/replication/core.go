@@ -64,6 +64,9 @@ type Core struct {
 	receipts      receipts
 	placement     placement
 	handover      handover
+
+	discoversUntil time.Time // until then, the region may have members that this new process has not heard of
+
 	claim         ownClaim
 	forwards      forwards
 	pulls         map[[16]byte]pull
@@ -128,14 +131,16 @@ func NewCore(o CoreOptions) *Core {
 // other method.
 //
 // others reports whether other members are expected. If so, the first call to Carts.Keep is delayed until a peer is
-// linked or 2 s have passed, because a node that knows no peers would own all slots.
+// linked or 2 s have passed, because a node that knows no peers would own all slots. For as long, a fetch without
+// any peer to ask is incomplete.
 func (c *Core) SetSelf(self Member, others bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.o.Self = self
 	c.updatePlacementLocked()
 	if others {
-		c.handover.notifyAt = c.o.Now().Add(discoveryTimeout)
+		c.discoversUntil = c.o.Now().Add(discoveryTimeout)
+		c.handover.notifyAt = c.discoversUntil
 	}
 }
 

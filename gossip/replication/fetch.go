@@ -140,6 +140,10 @@ func (c *Core) awaitFetchLocked(f *fetch) {
 func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 	now := c.o.Now()
 	f.deadline = now.Add(fetchWait)
+	if len(c.peers) == 0 && now.Before(c.discoversUntil) { // undiscovered peers may have the cart, and not have saved it
+		f.result.Silent++
+	}
+
 	request := item{kind: kindFetch, id: f.id, n: f.request}
 	encoded := request.encode()
 	maySkip := reach == lookup.Holders && c.trustsClaimsLocked(f.slot)

@@ -47,3 +47,22 @@ func TestFetchFromAFile(t *testing.T) {
 	s.settle()
 	expect(t, "next fetch succeeds", answers[len(answers)-1], true)
 }
+
+// A process serves requests before it has heard of its peers, which may have carts that the store does not.
+func TestFetchBeforeDiscovery(t *testing.T) {
+	for _, expectsOthers := range []bool{false, true} {
+		s := newTestCluster(t, 1)
+		a := s.nodes[0]
+		a.SetSelf(a.o.Self, expectsOthers)
+
+		var complete []bool
+		fetch := func() {
+			a.FetchFromHolders(cartID(1), func(_ [][]byte, all bool) { complete = append(complete, all) })
+			s.settle()
+		}
+		fetch()
+		s.run(discoveryTimeout)
+		fetch()
+		expect(t, "complete at once, and after the discovery", complete, []bool{!expectsOthers, true})
+	}
+}
