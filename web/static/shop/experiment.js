@@ -111,7 +111,7 @@ function onPostgreSQL(columns, run, next) {
       },
       get detail() {
         return run.save.value && html`
-          <pre>${rowCommand(name, columns.cart.value)}</pre>
+          <pre>${rowCommand(name, columns.cart.value, addsHeadphones(columns, run))}</pre>
           <p>A write is lost only if all nodes that have it die before a save. To see that, also cut ${place} off, and kill all its nodes.</p>`;
       },
       button: 'Next: prices', column: here, act: next,
@@ -137,10 +137,17 @@ function outcome(/** @type {Experiment} */ run) {
   return `${save.node} saved the write. ${verdict} The command below finds the cart’s row.`;
 }
 
+/** Reports whether the experiment's write is the suggested one. The visitor may have made another. */
+function addsHeadphones(/** @type {Columns} */ { history }, /** @type {Experiment} */ run) {
+  const event = history.value?.events.find(({ id }) => id === run.id.value);
+  const line = history.value?.lines.find(({ line_item_id }) => line_item_id === event?.line_item_id);
+  return event?.kind === 'add' && line?.sku === headphones.sku;
+}
+
 /** Returns the shell command that shows a cart's row in a region's database. */
-function rowCommand(/** @type {string} */ region, /** @type {string} */ cart) {
-  const columns = `id, length(state) AS bytes, position('${headphones.sku}' IN state) > 0 AS has_headphones`;
-  const query = `SELECT ${columns} FROM public.carts WHERE id = decode(translate('${cart}==', '-_', '+/'), 'base64')`;
+function rowCommand(/** @type {string} */ region, /** @type {string} */ cart, /** @type {boolean} */ findHeadphones) {
+  const proof = findHeadphones ? `, position('${headphones.sku}' IN state) > 0 AS has_headphones` : '';
+  const query = `SELECT id, length(state) AS bytes${proof} FROM public.carts WHERE id = decode(translate('${cart}==', '-_', '+/'), 'base64')`;
   return `${storeOf(region)?.psql} -c "${query}"`;
 }
 
@@ -231,8 +238,9 @@ function followWrite({ all: [here], cart, history }, run, counts) {
 
   const show = (/** @type {Write | null} */ write) => {
     const failed = write?.steps.some((step) => step.kind === 'responded' && !isSuccess(step));
-    if (!write || failed) run.startOver();
-    else run.write.value = write;
+    const finished = run.served.peek() || run.write.peek()?.lost || (run.save.peek() && storeOf(here.region.name));
+    if (write && !failed) run.write.value = write;
+    else if (!finished) run.startOver();
   };
   const stopWatching = effect(() => {
     const id = run.id.value;
