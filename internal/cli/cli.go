@@ -3,8 +3,9 @@
 // Each command is in a file named after it, and the flags of serve are in flags*.go. That command runs package
 // [cartd/internal/node].
 //
-// The exit code is 0 after a clean stop, 1 after a failure at run time, and 2 for invalid settings. The status command
-// exits with 0, 3 or 4 for a region that is ok, at risk or failing, and with 1 if no node responds.
+// The exit code is 0 after a clean stop, 1 after a failure at run time, 2 for invalid settings, and 5 if a node's files
+// were deleted. The status command exits with 0, 3 or 4 for a region that is ok, at risk or failing, and with 1 if
+// no node responds.
 package cli
 
 import (

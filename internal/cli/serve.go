@@ -13,10 +13,14 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
+	"cartd/internal/base/fileutil"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
 	"cartd/internal/sampleshop"
 )
+
+// exitFilesDeleted tells a supervisor not to restart the node. Its directory may be gone, and it would start as an empty shop.
+const exitFilesDeleted exitCode = 5
 
 func serveCommand(environ []string) *cobra.Command {
 	var c config
@@ -85,6 +89,9 @@ func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) err
 	if err := n.Wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
 		_ = n.Stop() // would report the same failure again
+		if errors.Is(err, fileutil.ErrDeleted) {
+			return exitFilesDeleted
+		}
 		return err
 	}
 	log.Info("stopping", "reason", "signal")

@@ -34,9 +34,11 @@ func Backup(ctx context.Context, dir, into string) error {
 }
 
 // copyTables copies all ledger tables with their keys. It omits other indexes, which a restore does not need.
-//
-// The copy has such tables already if the carts' file was once a backup itself.
 func copyTables(tx *sql.Tx) error {
+	if err := checkOldTables(tx); err != nil {
+		return err
+	}
+
 	tables, err := collect(tx.Query("SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name LIKE 'cartd_ledger%'"))
 	if err != nil {
 		return err
@@ -48,6 +50,28 @@ func copyTables(tx *sql.Tx) error {
 		}
 	}
 	return nil
+}
+
+var errOrdersInCartsFile = errors.New(`cartd.db is a backup that was copied into place, and has orders that this ledger lacks; ` +
+	`see "The ledger is lost" in docs/operations.md`)
+
+// checkOldTables returns an error if replacing the copy's ledger tables would lose orders. It has such tables if the carts'
+// file was once a backup itself. They may go once they have been restored into the live ledger, or their loss was accepted.
+func checkOldTables(tx *sql.Tx) error {
+	var exist, needed bool
+	err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE name = 'cartd_ledger')").Scan(&exist)
+	if err != nil || !exist {
+		return err
+	}
+
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM main.cartd_ledger_checkouts)
+		AND old.id <> (SELECT id FROM source.cartd_ledger)
+		AND NOT EXISTS (SELECT 1 FROM source.cartd_ledger_searches WHERE region IN ('cartd:accepted', 'cartd:restored:' || old.id))
+		FROM main.cartd_ledger AS old`).Scan(&needed)
+	if needed {
+		return errOrdersInCartsFile
+	}
+	return err
 }
 
 // OpenBackup opens the ledger in a backup file for reading. The error wraps sqlledger.ErrNone if the file has no

@@ -6,6 +6,9 @@ import (
 	"os"
 )
 
+// ErrDeleted is wrapped by the error of [DeletionWatch.Check].
+var ErrDeleted = errors.New("deleted or replaced while in use")
+
 // DeletionWatch notices that files were deleted or replaced while they are in use. Writes to such a file still succeed,
 // but no later process finds them. The zero value watches nothing.
 //
@@ -38,8 +41,8 @@ func (w DeletionWatch) Check() error {
 			continue
 		}
 		if links, known := linkCount(f.File); known && links == 0 {
-			return fmt.Errorf("%s was deleted or replaced while in use, so later writes to it would be lost; "+
-				"stop a node before you move or replace its files", f.Name())
+			return fmt.Errorf("%s was %w, so later writes to it would be lost; put the node's files in place before you start it again",
+				f.Name(), ErrDeleted)
 		}
 	}
 	return nil

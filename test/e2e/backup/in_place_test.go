@@ -5,6 +5,7 @@ package backup
 import (
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"cartd/test/internal/harness"
@@ -37,6 +38,12 @@ func TestBackupPutInPlace(t *testing.T) {
 	}
 	later := p.SellAll(p.Create(1))
 	p.Terminate()
+
+	// A backup would now have the later order only, and could displace the good ones.
+	code, _, stderr := harness.Cartd(t, "backup", "--data-dir", inPlace, filepath.Join(t.TempDir(), "incomplete.db"))
+	if code != 1 || !strings.Contains(stderr, "copied into place") {
+		t.Errorf("a backup before the restore: got the exit code %d and %s, want 1 and the cause", code, stderr)
+	}
 
 	fresh := t.TempDir()
 	succeed("restore", "--data-dir", fresh, filepath.Join(inPlace, "cartd.db"))

@@ -1,0 +1,44 @@
+//go:build e2e
+
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"cartd/internal/testutil"
+	"cartd/test/internal/harness"
+)
+
+// TestDirectoryMovedUnderANode copies, deletes and links the data directory of a running node.
+func TestDirectoryMovedUnderANode(t *testing.T) {
+	t.Parallel()
+	dir, other := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	p := harness.Start(t, dir)
+	shown := p.Shown([]string{p.Create(2)})
+	order := p.SellAll(p.Create(1))
+
+	p.Freeze() // so that the copy is consistent
+	harness.NoError(t, os.CopyFS(other, os.DirFS(dir)))
+	harness.NoError(t, os.RemoveAll(dir))
+	harness.NoError(t, os.Symlink(other, dir))
+	harness.NoError(t, p.Cmd.Process.Signal(syscall.SIGCONT))
+
+	harness.Await(t, "the node exits", p.Ended)
+	noRestart := fmt.Sprintf("\nRestartPreventExitStatus=%d\n", p.ExitCode())
+	if !strings.Contains(testutil.ReadFile(t, "deploy/package/cartd.service"), noRestart) {
+		t.Errorf("the packaged unit would restart the node after the exit code %d", p.ExitCode())
+	}
+	if !strings.Contains(p.Output(), "was deleted or replaced") {
+		t.Errorf("the node does not say why it has exited:\n%s", p.Output())
+	}
+
+	p = harness.Start(t, dir)
+	p.WantShown(shown)
+	harness.Expect(t, http.StatusOK, p, "GET", order, "")
+}
