@@ -62,7 +62,9 @@ func TestBackupWithoutHardLinks(t *testing.T) {
 	wantFiles(t, to, databaseName)
 
 	// Another program takes the name while the backup runs.
-	link = func(_, file string) error { return errors.Join(fs.ErrPermission, os.WriteFile(file, []byte("other"), 0o600)) }
+	link = func(_, file string) error {
+		return errors.Join(fs.ErrPermission, os.WriteFile(file, []byte("other"), 0o600))
+	}
 	taken := filepath.Join(to, "taken")
 	if _, err := Backup(background, dir, taken); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got %v, want %v", err, fs.ErrExist)

@@ -40,7 +40,9 @@ func startDemonstration(t *testing.T, args ...string) *demonstration {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	d := &demonstration{t: t, stop: stop, done: make(chan int, 1), out: new(harness.LogBuffer)}
-	go func() { d.done <- cli.Run(ctx, append([]string{"demo", "--port", "0"}, args...), os.Environ(), d.out, d.out) }()
+	go func() {
+		d.done <- cli.Run(ctx, append([]string{"demo", "--port", "0"}, args...), os.Environ(), d.out, d.out)
+	}()
 	t.Cleanup(stop)
 	harness.Await(t, "the demo is ready", func() bool {
 		d.url = regexp.MustCompile(`http://\S+`).FindString(d.out.String())
