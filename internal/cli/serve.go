@@ -88,14 +88,19 @@ func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) err
 	defer n.NotifySystemd()()
 	if err := n.Wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
-		_ = n.Stop() // would report the same failure again
-		if errors.Is(err, fileutil.ErrDeleted) {
+		stopErr := n.Stop() // usually the same failure again
+		if errors.Is(errors.Join(err, stopErr), fileutil.ErrDeleted) {
 			return exitFilesDeleted
 		}
 		return err
 	}
+
 	log.Info("stopping", "reason", "signal")
-	if err := n.Stop(); err != nil {
+	switch err := n.Stop(); {
+	case errors.Is(err, fileutil.ErrDeleted):
+		log.Error("stopped, but not cleanly", "error", err)
+		return exitFilesDeleted
+	case err != nil:
 		return fmt.Errorf("stopped, but not cleanly: %w", err)
 	}
 	log.Info("stopped")

@@ -44,7 +44,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.onStop(stopTimeout, func(context.Context) error { return errors.Join(s.ledger.Close(), s.file.Close()) })
+	n.onStop(stopTimeout, func(context.Context) error { return errors.Join(s.file.Check(), s.ledger.Close(), s.file.Close()) })
 	return nil
 }
 

@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	fileledger "cartd/cart/checkout/sqlite"
+	"cartd/internal/base/fileutil"
 )
 
 // shopConfig returns the configuration of a single server that lets tests open checkouts.
@@ -45,7 +47,9 @@ func TestDeletedLedgerStopsTheNode(t *testing.T) {
 		t.Fatalf("got %v, want an error that names the ledger", err)
 	}
 
-	mustSucceed(t, n.Stop())
+	if err := n.Stop(); !errors.Is(err, fileutil.ErrDeleted) { // it would be the only report after a signal
+		t.Errorf("Stop: got %v, want %v", err, fileutil.ErrDeleted)
+	}
 	if _, err := os.Stat(file + "-wal"); err != nil {
 		t.Errorf("the stop has removed the write-ahead log, which may belong to the new file: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/testutil"
 )
 
 func TestOnlyPaidOrdersCountAsLate(t *testing.T) {
@@ -28,9 +29,9 @@ func TestOnlyPaidOrdersCountAsLate(t *testing.T) {
 		}
 
 		shop.Buy(ledgertest.Fresh(""))
-		time.Sleep(9 * time.Minute)
+		testutil.Sleep(9 * time.Minute)
 		wantLate("after 9 minutes", true, 0)
-		time.Sleep(2 * time.Minute)
+		testutil.Sleep(2 * time.Minute)
 		wantLate("after 11 minutes", true, 1)
 		wantLate("with webhooks turned off", false, 0)
 

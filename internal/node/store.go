@@ -15,6 +15,7 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
+	"cartd/internal/base/fileutil"
 	"cartd/internal/base/retry"
 )
 
@@ -96,6 +97,9 @@ type backgroundWriter interface {
 var _ backgroundWriter = (*sqlite.Store)(nil)
 
 func storeFailed(err error) error {
+	if errors.Is(err, fileutil.ErrDeleted) { // it has advice of its own
+		return err
+	}
 	return fmt.Errorf("the store failed, so the node no longer acknowledges writes and those in progress may be lost; "+
 		"check the disk or the database, and restart the node: %w", err)
 }

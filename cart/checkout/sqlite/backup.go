@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"time"
 
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
 )
@@ -56,7 +58,8 @@ var errOrdersInCartsFile = errors.New(`cartd.db is a backup that was copied into
 	`see "The ledger is lost" in docs/operations.md`)
 
 // checkOldTables returns an error if replacing the copy's ledger tables would lose orders. It has such tables if the carts'
-// file was once a backup itself. They may go once they have been restored into the live ledger, or their loss was accepted.
+// file was once a backup itself. An order may go once it is in the live ledger, its loss was accepted, or it is due to be
+// purged.
 func checkOldTables(tx *sql.Tx) error {
 	var exist, needed bool
 	err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM main.sqlite_schema WHERE name = 'cartd_ledger')").Scan(&exist)
@@ -64,10 +67,12 @@ func checkOldTables(tx *sql.Tx) error {
 		return err
 	}
 
-	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM main.cartd_ledger_checkouts)
-		AND old.id <> (SELECT id FROM source.cartd_ledger)
-		AND NOT EXISTS (SELECT 1 FROM source.cartd_ledger_searches WHERE region IN ('cartd:accepted', 'cartd:restored:' || old.id))
-		FROM main.cartd_ledger AS old`).Scan(&needed)
+	purgedBefore := time.Now().Add(-checkout.Retention).UnixMilli()
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM main.cartd_ledger_checkouts AS old
+		WHERE old.state = 'completed' AND old.completed_at >= ?
+			AND NOT EXISTS (SELECT 1 FROM source.cartd_ledger_checkouts WHERE id = old.id AND state = 'completed')
+			AND NOT EXISTS (SELECT 1 FROM source.cartd_ledger_searches WHERE region = 'cartd:accepted' AND through >= old.completed_at)
+		)`, purgedBefore).Scan(&needed)
 	if needed {
 		return errOrdersInCartsFile
 	}
