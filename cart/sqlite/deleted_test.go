@@ -4,6 +4,7 @@ package sqlite
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,13 +25,17 @@ func TestDeletedFileFailsTheStore(t *testing.T) {
 	for _, name := range []string{databaseName, lockName, journalName("", 0), journalName("", 1)} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
-			s := open(t, dir)
+			var log strings.Builder
+			s := openWith(t, dir, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			must(t, os.Remove(filepath.Join(dir, name)))
 			testutil.Sleep(checkEvery)
 
 			err := s.Err()
 			if err == nil || !strings.Contains(err.Error(), name+" was deleted or replaced") {
 				t.Fatalf("after the removal of %s: got %v, want a failure that names it", name, err)
+			}
+			if strings.Contains(log.String(), "then start the node again") {
+				t.Errorf("the log advises a restart without the files: %s", &log)
 			}
 			wantFailed(t, s, err)
 		})

@@ -111,8 +111,12 @@ func (s *Store) fail(doing string, err error) error {
 	if s.failure == nil {
 		s.failure = fmt.Errorf("sqlite: %s failed, and the store accepts no more writes: %w", doing, err)
 		close(s.failed)
-		s.log.Error("the store failed; the process should exit; check the disk of --data-dir and its free space, then start the node again",
-			"doing", doing, "error", err)
+
+		message := "the store failed; the process should exit"
+		if !errors.Is(err, fileutil.ErrDeleted) { // a restart without the files would start an empty shop
+			message += "; check the disk of --data-dir and its free space, then start the node again"
+		}
+		s.log.Error(message, "doing", doing, "error", err)
 	}
 	return s.failure
 }

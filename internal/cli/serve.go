@@ -89,7 +89,11 @@ func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) err
 	if err := n.Wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
 		stopErr := n.Stop() // usually the same failure again
-		if errors.Is(errors.Join(err, stopErr), fileutil.ErrDeleted) {
+		switch {
+		case errors.Is(err, fileutil.ErrDeleted):
+			return exitFilesDeleted
+		case errors.Is(stopErr, fileutil.ErrDeleted):
+			log.Error("stopped, but not cleanly", "error", stopErr)
 			return exitFilesDeleted
 		}
 		return err
