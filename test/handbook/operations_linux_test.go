@@ -22,7 +22,7 @@ var drills = []drill{
 	{"region-lags", regionLags, []string{"A region lags"}, []string{"CartdRegionLag", "CartdRegionNeedsSync"}},
 	{"region-lost", regionIsLostPermanently, []string{"A region is lost for good"}, []string{"CartdRegionUnreachable"}},
 	{"ledger-region-lost", ledgerRegionIsLost, []string{"The ledger's region is lost"}, []string{"CartdLedgerIncomplete"}},
-	{"region-blocks", stoppedRegionBlocks, []string{"A stopped region blocks requests"}, nil},
+	{"region-blocks", stoppedRegionBlocks, []string{"A stopped region blocks requests", "The regions used different ledgers"}, nil},
 	{"region-filled", regionIsFilled, []string{"A region is being filled"}, []string{"CartdRegionUnfilled"}},
 	{"name-twice", regionNameIsDuplicated, []string{"Two regions have one name"}, []string{"CartdRegionDivided"}},
 	{"crossings-dropped", remoteChangesAreDropped, []string{"A region lags"}, []string{"CartdCrossingsDropped"}},

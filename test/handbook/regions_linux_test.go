@@ -52,7 +52,8 @@ func regionIsCutOff(in *incident) {
 // rebuilds it.
 func regionIsLostPermanently(in *incident) {
 	us, eu := in.twoRegions(2)
-	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu is still reachable")
+	in.o.Set("LOST_REGION", "eu")
+	in.Shows(in.Inline("cartd regions forget …").Exits(1), "eu is still reachable")
 	harness.Between((*harness.Route).Cut, us, eu)
 	stranded := eu.Machines[0].Create(1)
 	eu.StopAll()
@@ -61,9 +62,10 @@ func regionIsLostPermanently(in *incident) {
 	in.awaitFiring("CartdRegionUnreachable")
 
 	in.o.Set("LOST_DATABASE_URL", eu.URL)
+	in.o.Set("CARTD_LEDGER_URL", us.URL)
 	in.Inline("cartd restore …").Succeeds()
 	in.awaitResponse(us.Machines[0].Process, stranded, http.StatusOK, "")
-	in.Inline("cartd regions forget eu").Succeeds()
+	in.Inline("cartd regions forget …").Succeeds()
 	in.rollingRestart(us)
 	in.awaitResolved()
 

@@ -111,6 +111,7 @@ func stoppedRegionBlocks(in *incident) {
 	in.awaitStatus("blocked by the last known settings of us")
 	in.awaitText(in.status, "at 2 of 2 nodes: customers' carts, quotes and checkouts are blocked … has the sales of all regions, then run cartd regions forget us")
 
+	in.goToSection("The regions used different ledgers")
 	in.o.Set("LEDGERS", eu.URL+" "+us.URL)
 	if output := in.Run("$LEDGERS"); !regexp.MustCompile(`(?s)\n +2 \|.*\n +1 \|`).MatchString(output) {
 		in.t.Errorf("want two sales in the first ledger and one in the second, got:\n%s", output)
@@ -118,15 +119,18 @@ func stoppedRegionBlocks(in *incident) {
 
 	in.o.Set("CARTD_LEDGER_URL", eu.URL)
 	in.o.Set("COPY", us.URL)
-	in.o.Set("LOST_DATABASE_URL", us.URL)
 	in.Inline("cartd restore --ledger-only …").Succeeds()
+
+	in.goToSection("A region is lost for good")
+	in.o.Set("LOST_DATABASE_URL", us.URL)
 	in.o.Set("CARTD_CUSTOMER_KEY_FILE", key)
 	in.Inline("cartd restore --database-url …").Succeeds()
 	if got := m.OfferAll(m.Create(1)); got.Status != http.StatusServiceUnavailable {
 		in.t.Errorf("before the region is forgotten, a checkout got %d, want 503", got.Status)
 	}
 
-	in.Inline("cartd regions forget us").Succeeds()
+	in.o.Set("LOST_REGION", "us")
+	in.Inline("cartd regions forget …").Succeeds()
 	in.wantKept(eu, cart, sale)
 	for _, customer := range []string{"anna", "ben"} {
 		harness.Await(in.t, "the cart of "+customer+" is kept", func() bool {
