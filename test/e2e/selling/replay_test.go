@@ -82,8 +82,8 @@ func replayThroughOutage(t *testing.T, day string, args []string) {
 	}
 }
 
-// takings returns the number of orders in a day and the sum of their totals, by the rules in docs/tools.md. It shares no
-// code with cartload. Returns have invoices of their own, and so leave their carts empty.
+// takings returns the number of orders in a day and the sum of their totals, by the rules in docs/reference/cartload.md.
+// It shares no code with cartload. Returns have invoices of their own, and so leave their carts empty.
 func takings(t *testing.T, day string) (orders, pence int64) {
 	text, err := os.ReadFile(day)
 	harness.NoError(t, err)
