@@ -69,7 +69,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
 	f.Var(&c.memory, "memory",
 		"memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more; "+
-			"the default is lower with less than 3 GiB of RAM")
+			"the default is lower on a small machine or in a small container")
 	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate,
 		"stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
 	f.BoolVar(&c.fullIndex, "full-index", false,

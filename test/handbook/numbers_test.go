@@ -43,6 +43,7 @@ func figures(t *testing.T) []figure {
 		{"a write within {450 ms}", "cart/internal/flush", "GiveUpAfter"},
 		{"(or {2 s}", "cart/internal/flush", "GiveUpOnPeers"},
 		{"the server closes it, for up to {15 s}", "cart/postgres", "driverDrain"},
+		{"take up to {15 s} to follow a failover", "cart/postgres", "driverDrain"},
 		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
 		{"returns 503 after {2 s}", "cart/internal/source", "LoadWait"},
 		{"nodes retry {every second}", "cart/internal/commit", "MaxRetryDelay"},
