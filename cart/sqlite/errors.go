@@ -112,11 +112,12 @@ func (s *Store) fail(doing string, err error) error {
 		s.failure = fmt.Errorf("sqlite: %s failed, and the store accepts no more writes: %w", doing, err)
 		close(s.failed)
 
-		message := "the store failed; the process should exit"
-		if !errors.Is(err, fileutil.ErrDeleted) { // a restart without the files would start an empty shop
-			message += "; check the disk of --data-dir and its free space, then start the node again"
+		if errors.Is(err, fileutil.ErrDeleted) { // a restart without the files would start an empty shop
+			s.log.Error("the store failed; the process should exit", "doing", doing, "error", err)
+		} else {
+			s.log.Error("the store failed; the process should exit; check the disk of --data-dir and its free space, then start the node again",
+				"doing", doing, "error", err)
 		}
-		s.log.Error(message, "doing", doing, "error", err)
 	}
 	return s.failure
 }
