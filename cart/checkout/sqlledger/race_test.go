@@ -131,7 +131,7 @@ func (a arena) changedSince(contents [][]any) (tables []string) {
 type outcome struct {
 	arena   arena
 	result  string
-	changed []string // the tables that differ from what the rival has left
+	changed []string // the tables that changed after the rival request finished
 }
 
 // want checks the request's result, and that it has changed exactly the given tables.
