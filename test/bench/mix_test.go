@@ -37,6 +37,17 @@ type mixSample struct {
 // total returns the CPU time of all processes for a request at the maximum rate, in µs.
 func (t mixSample) total() float64 { return t.nodes + t.stores }
 
+// cpuRatios compares the CPU times of two setups in each round. Dividing each by the handler's time in the same period
+// cancels out the machine's varying speed.
+func cpuRatios(ours, other []mixSample) []float64 {
+	var ratios []float64
+	for round, t := range ours {
+		o := other[round]
+		ratios = append(ratios, (t.total()/t.baseline)/(o.total()/o.baseline))
+	}
+	return ratios
+}
+
 // measureMix compares cartd under keyedMix with the services on Redis and PostgreSQL.
 func measureMix(b *testing.B, res *results) {
 	baseline := startHandler(b)
@@ -49,10 +60,7 @@ func measureMix(b *testing.B, res *results) {
 	}
 	compare := func(ours, other setup, limit float64) {
 		a := measurement{name: fmt.Sprintf("keyed mix, %s vs. %s: CPU time", ours.name, other.name), unit: "×", limit: limit}
-		for round, t := range all[ours.name] {
-			o := all[other.name][round]
-			a.values = append(a.values, t.total()/t.baseline/(o.total()/o.baseline)) // the handler cancels out the machine's speed
-		}
+		a.values = cpuRatios(all[ours.name], all[other.name])
 		a.baseline = fmt.Sprintf("%.0f µs", harness.SpreadOf(each(all[other.name], mixSample.total)).Middle)
 		res.measurements = append(res.measurements, a)
 	}
@@ -60,9 +68,11 @@ func measureMix(b *testing.B, res *results) {
 	compare(cartdOnPostgres, onPostgres, 0.45)
 	compare(cartdRegion, onPostgres, 0.7)
 
-	details := harness.Grid{{"keyed mix"}}
+	details := harness.Grid{{"keyed mix"}, {"CPU time against Redis"}}
 	for _, s := range mixSetups {
+		againstRedis := harness.SpreadOf(cpuRatios(all[s.name], all[onRedis.name]))
 		details[0] = append(details[0], s.name)
+		details[1] = append(details[1], againstRedis.Text("×"))
 	}
 	for _, line := range []struct {
 		name string
