@@ -3,13 +3,10 @@ package released
 import (
 	"fmt"
 	"go/ast"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -69,32 +66,6 @@ func checkExports(t *testing.T, release Release, packages []*types.Package, modu
 	overlay := fmt.Sprintf(`{"Replace": {%q: %q}}`, file, filetest.New(t, source))
 	output(t, ".", "go", "build", "-overlay", filetest.New(t, overlay), "-gcflags=-e", "-o", os.DevNull, file)
 	t.Logf("%d lines use %d packages", strings.Count(source, "\n"), len(packages))
-}
-
-// importable returns the packages of the module in dir that other modules can import.
-func importable(t *testing.T, dir string) (packages []*types.Package) {
-	list := func(args ...string) string {
-		return output(t, dir, "go", append([]string{"list", "-buildvcs=false"}, args...)...)
-	}
-	paths := strings.Fields(list("-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
-	paths = slices.DeleteFunc(paths, isInternal)
-	exports := make(map[string]string) // one call for all, because each call checks every dependency
-	for line := range strings.SplitSeq(list(append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...), "\n") {
-		path, file, _ := strings.Cut(line, " ")
-		exports[path] = file
-	}
-	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-	for _, path := range paths {
-		p, err := compiled.Import(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		packages = append(packages, p)
-	}
-	if len(packages) == 0 {
-		t.Fatalf("no packages in %s", dir)
-	}
-	return packages
 }
 
 const shop = `package shop
