@@ -284,22 +284,31 @@ func TestQuotesReturnSoonAfterAStall(t *testing.T) {
 	}
 }
 
-// A second stall counts as a queue, so the limit has to rise again by itself.
+// A second stall counts as a queue, so the limit has to rise again by itself. How soon it does depends on the order of the calls
+// that a stall releases at the same instant, which no seed fixes.
 func TestQuotesReturnAfterRepeatedStalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		stalls := func(c call) time.Duration {
-			for _, ends := range []time.Duration{13 * time.Second, 21 * time.Second} {
-				if left := ends - c.at; left > 0 && left < 3*time.Second {
-					return left + rarelyCheap(c)
-				}
+	const stall, recovered = 3 * time.Second, 50 * time.Second
+	stalls := func(c call) time.Duration {
+		for _, ends := range []time.Duration{13 * time.Second, 21 * time.Second} {
+			if left := ends - c.at; left > 0 && left < stall {
+				return left + rarelyCheap(c)
 			}
-			return rarelyCheap(c)
 		}
-		r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
-		r.run(time.Minute)
-		if perSecond := r.quotes.Load() / 60; r.lost.Load() > 12*perSecond {
-			t.Error("want to lose at most the quotes of twice the stalls' duration")
-		}
+		return rarelyCheap(c)
+	}
+
+	testutil.WantMedianWithin(t, 2*2*stall, "the lost quotes, as time without quotes", func(random *rand.Rand) (lost time.Duration) {
+		synctest.Test(t, func(t *testing.T) {
+			r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
+			r.random = random
+			r.run(time.Minute)
+
+			lost = time.Minute * time.Duration(r.lost.Load()) / time.Duration(r.quotes.Load())
+			if held := r.clients[0].Stats().LastHeld.Sub(r.began); held > recovered {
+				t.Errorf("a quote was held back at %v, want none after %v", held, recovered)
+			}
+		})
+		return lost
 	})
 }
 
