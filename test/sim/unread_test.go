@@ -24,6 +24,12 @@ func TestCartFromLaggingStandbyCatchesUp(t *testing.T) {
 		guest.add(r)
 		w.sleep(3*time.Second, nil)
 
+		// A node that has only replicated a cart's changes drops them once they are saved. A read makes it keep the cart.
+		if lines := guest.linesAt(r.machines[0].process); lines != 2 {
+			w.fail("convergence", "a peer shows %d lines before the outage, want 2", lines)
+			return
+		}
+
 		restarted := r.machines[2]
 		restarted.process.exit()
 		w.boot(restarted)
