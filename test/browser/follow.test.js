@@ -33,6 +33,18 @@ async function openHealthy(/** @type {Page} */ page) {
   await open(page);
 }
 
+/**
+ * Reports whether the page's write waited for its peer long enough to be hedged, as it can on a busy machine. A hedge races
+ * with the peer: it sends the write to the database and, in a whole cart, to the other regions.
+ */
+async function mayBeHedged(/** @type {Page} */ page) {
+  const hedgeAfterMs = 20;
+  const query = new URL(page.url()).searchParams;
+  const write = await (await page.request.get(`/demo/carts/${query.get('cart')}/writes/${query.get('write')}`)).json();
+  const response = write.steps.find((/** @type {any} */ step) => step.kind === 'responded');
+  return response.after_ms >= hedgeAfterMs;
+}
+
 inBrowser('a write can be followed to every store with only a keyboard', { ...desktop, reducedMotion: 'reduce' }, async (page) => {
   await openHealthy(page);
   assert.equal(await page.getByRole('link', { name: 'Follow the write' }).count(), 0);
@@ -52,13 +64,19 @@ inBrowser('a write can be followed to every store with only a keyboard', { ...de
     assert.ok(place >= 0, `no step matches ${text}: ${rows.join('\n')}`);
     return place;
   };
-  const order = [
-    /^0\.0 ms eu-1 accepts the write Its id, called a dot, is [0-9a-f]+:\d+\. 1 copy$/,
+  const accepted = /^0\.0 ms eu-1 accepts the write Its id, called a dot, is [0-9a-f]+:\d+\. 1 copy$/;
+  const savedInUS = onPostgreSQL ? /us-\d saves a snapshot in the database of the United States/ : /us-\d saves a journal entry/;
+  const usualPath = [
+    accepted,
     /eu-2 receives the delta from eu-1 2 copies/,
     /eu-1 gets the acknowledgement of eu-2/,
     /us-\d receives the delta from Europe/,
-    onPostgreSQL ? /us-\d saves a snapshot in the database of the United States/ : /us-\d saves a journal entry/,
-  ].map(placeOf);
+    savedInUS,
+  ];
+  const hedgedPath = [accepted, /us-\d receives the (delta|whole cart) from Europe/, savedInUS];
+
+  const hedged = await mayBeHedged(page);
+  const order = (hedged ? hedgedPath : usualPath).map(placeOf);
   assert.deepEqual(order, order.toSorted((a, b) => a - b));
   assert.ok(placeOf(/The shopper gets the response, 200/) > 0);
   assert.equal((await copiesOnMap(page)).length, onPostgreSQL ? 9 : 6);
@@ -69,7 +87,7 @@ inBrowser('a write can be followed to every store with only a keyboard', { ...de
   await expectText(page.locator('.copies'), /eu-1 accepts the write\. 1 copy in the memory of eu-1$/);
   assert.deepEqual(await copiesOnMap(page), ['eu-1']);
   for (let place = 0; place < order[1]; place++) await page.keyboard.press('ArrowRight');
-  await expectText(page.locator('.copies'), /2 copies in the memory of (eu-1 and )?eu-2/);
+  await expectText(page.locator('.copies'), hedged ? /copies in the memory of .*us-\d/ : /2 copies in the memory of (eu-1 and )?eu-2/);
   await checkAccessibility(page, `follow-step-${store}`);
   assert.equal(await page.evaluate(() => document.getAnimations().length), 0, 'nothing should move');
 });
