@@ -245,7 +245,7 @@ func TestIdleConnectionFlood(t *testing.T) {
 		rejected := a.Status().Refused
 		return rejected[string(linkCrowd)] == many-maxHalfOpen && rejected[string(gossipCrowd)] == many-maxStreams
 	})
-	if n := runtime.NumGoroutine(); n > maxHalfOpen+maxStreams+100 {
+	if n := testutil.Goroutines(); n > maxHalfOpen+maxStreams+100 {
 		t.Errorf("%d goroutines", n)
 	}
 	if after := heap(); after > before+32<<20 {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -215,7 +214,7 @@ func TestMadeUpSKUsDoNotDelayOthers(t *testing.T) {
 func TestHungCatalogBoundsResources(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t, hang)
-		c, idle := s.catalog(), runtime.NumGoroutine()
+		c, idle := s.catalog(), testutil.Goroutines()
 		maxWaiters, maxRequests := 0, 0
 		for _, limit := range laneLimits {
 			maxWaiters, maxRequests = maxWaiters+limit.waiters, maxRequests+limit.requests
@@ -233,7 +232,7 @@ func TestHungCatalogBoundsResources(t *testing.T) {
 			}
 			synctest.Wait()
 			const perRequest = 6 // goroutines of the sender, the transport and the server
-			if n := runtime.NumGoroutine() - idle; n > maxWaiters+perRequest*maxRequests {
+			if n := testutil.Goroutines() - idle; n > maxWaiters+perRequest*maxRequests {
 				t.Errorf("%d goroutines after %d s", n, second)
 			}
 			c.mu.Lock()
