@@ -38,8 +38,10 @@ var (
 	Eighth = Release{Version: "0.8.0", Commit: "86191f6", MaxWire: 7}
 	// Ninth adds the rejection of edits at full memory, and its report.
 	Ninth = Release{Version: "0.9.0", Commit: "19c0d6d", MaxWire: 7}
+	// Tenth adds the fingerprint in cartd.db and the count of late orders, and turns overload protection on.
+	Tenth = Release{Version: "0.10.0", Commit: "7896022", MaxWire: 7}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth}
 )
 
 // Latest returns the newest release, which is the one before this build.
