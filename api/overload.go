@@ -2,7 +2,9 @@ package api
 
 import (
 	"cmp"
+	"math"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +16,20 @@ type Shedder interface {
 	Admit(p overload.Priority, mayWait bool) bool
 }
 
+// decider is a Shedder that can also ask a refused client to wait. Shedder is a released interface, and cannot gain the method.
+type decider interface {
+	Decide(p overload.Priority, mayWait bool) overload.Decision
+}
+
+var _ decider = (*overload.Shedder)(nil)
+
+func decide(shedder Shedder, p overload.Priority, mayWait bool) overload.Decision {
+	if d, ok := shedder.(decider); ok {
+		return d.Decide(p, mayWait)
+	}
+	return overload.Decision{Admitted: shedder.Admit(p, mayWait)}
+}
+
 var errShed = &problem{kind: overloaded, detail: "the node is overloaded, so nothing was read or changed; retry later"}
 
 // shed returns middleware that responds with 503 to the requests that the shedder refuses. It must precede all other guards,
@@ -23,20 +39,33 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			x := exchangeOf(w)
 			mayWait := !s.observer.forwarded // the forwarding node would time out, and try other owners
-			x.shed = !shedder.Admit(endpointOf(r).priorityFor(&x.caller), mayWait)
+			e := endpointOf(r)
+			decision := decide(shedder, e.priorityFor(&x.caller), mayWait)
+			x.shed = !decision.Admitted
 			waited := time.Since(x.began)
 			if waited > overload.MaxDelay {
 				renewDeadlines(w, r)
 			}
 
 			if x.shed {
-				s.fail(w, r, errShed)
+				s.fail(w, r, e.refusalFor(&x.caller, decision.Wait))
 				return
 			}
 			x.deferred = waited
 			next.ServeHTTP(w, r)
 		})
 	}
+}
+
+// refusalFor returns the problem for a refused request to e, which asks the caller to wait. Some callers always get the usual
+// second: servers and commands with an API key give up on a longer wait, and a buyer waits for a quote.
+func (e *endpoint) refusalFor(c *caller, wait time.Duration) *problem {
+	if wait <= time.Second || c.hasKey() || e.pattern == quoteRoute {
+		return errShed
+	}
+
+	seconds := int(math.Ceil(wait.Seconds()))
+	return &problem{kind: overloaded, detail: errShed.detail, header: http.Header{"Retry-After": {strconv.Itoa(seconds)}}}
 }
 
 // These are left of a node's timeouts after the longest regular wait in the queue.

@@ -111,6 +111,52 @@ func TestRefusalHasNoEffect(t *testing.T) {
 	}
 }
 
+// earlyShedder refuses every request, and asks its client to wait.
+type earlyShedder struct {
+	shedBelow
+	wait time.Duration
+}
+
+func (s *earlyShedder) Decide(overload.Priority, bool) overload.Decision {
+	return overload.Decision{Wait: s.wait}
+}
+
+func TestRetryAfterOfEarlyRefusals(t *testing.T) {
+	const ofCart = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
+	keys, withKeys, _ := withAPIKeys(t, "storefront")
+	shedder := new(earlyShedder)
+	s := open(t, withKeys, func(o *Options, _ *cart.Options) { o.Shedder = shedder })
+
+	for _, test := range []struct {
+		request, credential string
+		wait                time.Duration
+		want                string
+	}{
+		{"GET " + ofCart, "", 0, "1"},
+		{"GET " + ofCart, "", 300 * time.Millisecond, "1"},
+		{"GET " + ofCart, "", 4300 * time.Millisecond, "5"},
+		{"POST " + ofCart + "/line-items", "", 15 * time.Second, "15"},
+		{"POST " + ofCart + "/line-items", "Bearer " + NewKey(), 5 * time.Second, "5"},
+		{"POST " + ofCart + "/line-items", "Bearer " + keys[0], 5 * time.Second, "1"},
+		{"POST " + ofCart + "/line-items", "Shopper " + keys[0], 5 * time.Second, "1"},
+		{"POST " + ofCart + "/quote", "", 5 * time.Second, "1"},
+	} {
+		shedder.wait = test.wait
+		method, path, _ := strings.Cut(test.request, " ")
+		r := httptest.NewRequest(method, path, nil)
+		if test.credential != "" {
+			r.Header.Set("Authorization", test.credential)
+		}
+
+		w := httptest.NewRecorder()
+		s.handler.ServeHTTP(w, r)
+		if got := w.Header().Get("Retry-After"); w.Code != http.StatusServiceUnavailable || got != test.want {
+			t.Errorf("%s with %.8q and a wait of %v: got %d and Retry-After %q, want 503 and %q",
+				test.request, test.credential, test.wait, w.Code, got, test.want)
+		}
+	}
+}
+
 func TestOwnersRefusalIsFinal(t *testing.T) {
 	shedder := new(shedBelow)
 	owner := open(t, shedder.option, func(o *Options, _ *cart.Options) { o.Relayed = func(*http.Request) bool { return false } })

@@ -17,5 +17,16 @@
 // If the backlog outlasts a grace period and is not draining, it is sustained (backlog.go). Requests that have waited for the
 // maximum delay are then refused.
 //
+// # Early refusals
+//
+// A full queue is expensive: each request in it holds a connection and a stack. With clients that retry, that cost can keep a node
+// overloaded after the cause has gone. If overdue requests are frequent, the node therefore cuts its queue short for a while, and
+// asks the refused clients to do the waiting (early.go).
+//
+// # Alternatives
+//
 // A concurrency limit does not fit. It counts requests in handlers, whose number depends on disks and not on processors.
+//
+// A longer wait for the requests that a node rejects because its memory is full does not speed up the recovery from an outage. It
+// would also fail clients that another node could serve.
 package overload

@@ -13,6 +13,10 @@ type sample struct {
 	delay time.Duration // how long it waited
 	ahead int64         // requests that reached a handler meanwhile
 	late  time.Duration // how much later than planned it was sent
+
+	// The shedder adds these counts since the previous probe.
+	admitted    int64 // reads and writes
+	connections connections
 }
 
 // probe measures the queue of connections that wait for a processor.

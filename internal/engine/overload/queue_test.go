@@ -11,6 +11,7 @@ const target = 50 * time.Millisecond
 type server struct {
 	queue
 	forwarded         bool // no request may wait
+	reconnects        bool // the clients of saturate open a connection for each request
 	cost, refusalCost time.Duration
 	now               time.Time
 
@@ -22,12 +23,16 @@ type server struct {
 	probeDue, probeSent time.Time // the latter is zero unless a probe is in the queue
 	late                time.Duration
 	ahead               int64
+	admitted            int64       // since the latest probe
+	connections         connections // likewise
 
 	served, refused           int
 	lastRefusal               time.Time
 	refusedReads              int
 	longestProbe, longestWait time.Duration
 	refusedOpening            bool
+	refusedEarly              int
+	lastWait                  time.Duration // of the latest request that was refused early, in the queue and in its client
 }
 
 type job int
@@ -63,6 +68,7 @@ func (s *server) pause(load float64, d time.Duration) {
 func (s *server) arrive(load float64) {
 	s.now = s.now.Add(time.Millisecond)
 	for s.arrivals += load * float64(time.Millisecond) / float64(s.cost); s.arrivals >= 1; s.arrivals-- {
+		s.connections.all++
 		s.jobs = append(s.jobs, arrivalJob)
 	}
 }
@@ -98,8 +104,12 @@ func (s *server) admit() {
 	case s.forwarded:
 		s.refuse(p)
 	default:
-		s.add(waiter{priority: p, since: since, decide: func(admitted bool) {
-			if !admitted {
+		s.add(waiter{priority: p, since: since, decide: func(d Decision) {
+			if d.Wait > 0 {
+				s.refusedEarly++
+				s.lastWait = s.now.Sub(since) + d.Wait
+			}
+			if !d.Admitted {
 				s.refuse(p)
 				return
 			}
@@ -111,6 +121,7 @@ func (s *server) admit() {
 
 func (s *server) serve() {
 	s.served++
+	s.admitted++
 	s.credit -= s.cost - s.refusalCost
 }
 
@@ -124,7 +135,8 @@ func (s *server) refuse(p Priority) {
 
 func (s *server) receiveProbe() {
 	delay := s.now.Sub(s.probeSent)
-	s.observe(sample{at: s.now, delay: delay, ahead: s.ahead, late: s.late})
+	s.observe(sample{at: s.now, delay: delay, ahead: s.ahead, late: s.late, admitted: s.admitted, connections: s.connections})
+	s.admitted, s.connections = 0, connections{}
 	s.longestProbe = max(s.longestProbe, delay)
 	s.refusedOpening = s.refusedOpening || !s.bypass(Opening)
 	s.probeSent, s.probeDue = time.Time{}, s.now.Add(s.interval())
@@ -136,6 +148,9 @@ func (s *server) saturate(connections int, d time.Duration) {
 		s.arrive(0)
 		for range connections - len(s.jobs) - len(s.waiters) {
 			s.jobs = append(s.jobs, arrivalJob)
+			if s.reconnects {
+				s.connections.all++
+			}
 		}
 		s.work()
 	}

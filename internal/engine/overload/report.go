@@ -30,6 +30,8 @@ type counts struct {
 	admitted, refused [Essential]int64
 }
 
+func (c counts) admittedReadsAndWrites() int64 { return c.admitted[Read] + c.admitted[Write] }
+
 // report turns counts into shares and log lines.
 type report struct {
 	log *slog.Logger

@@ -37,6 +37,22 @@ func TestNewConnectionDisplacesSpareOne(t *testing.T) {
 	}
 }
 
+func TestArrivalsAreReported(t *testing.T) {
+	for _, from := range []string{"192.0.2.1", proxy} { // the first displaces a connection, and the second waits
+		arrivals := make(chan bool, 3)
+		options := Options{Connections: 2, OnArrival: func(overLimit bool) { arrivals <- overLimit }}
+
+		withSite(t, options, func(t *testing.T, s *site) {
+			for i, want := range []bool{false, false, true} {
+				s.dial(from)
+				if got := <-arrivals; got != want {
+					t.Errorf("%s: connection %d was over the limit: %v, want %v", from, i+1, got, want)
+				}
+			}
+		})
+	}
+}
+
 func TestConnectionsInUseStay(t *testing.T) {
 	withSite(t, Options{Connections: 2}, func(t *testing.T, s *site) {
 		stream, nonReader := s.dial("192.0.2.1").get("/stream"), s.dial("192.0.2.1").get("/200/100000")

@@ -1,0 +1,207 @@
+package overload
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// smallCapacity is the requests per second of a server whose queue stays below maxWaiting.
+const smallCapacity = 500
+
+func newSmallServer(maxDelay time.Duration) *server {
+	s := newServer()
+	s.maxDelay = maxDelay
+	s.cost = time.Second / smallCapacity
+	s.refusalCost = s.cost / 5
+	return s
+}
+
+// fitting returns the number of connections whose requests wait for just the maximum delay, times factor.
+func (s *server) fitting(factor float64) int {
+	return int(factor * smallCapacity * s.maxDelay.Seconds())
+}
+
+var longDelays = []time.Duration{3 * time.Second, MaxDelay}
+
+func TestCrowdWaitsInItsClients(t *testing.T) {
+	for _, delay := range longDelays {
+		s := newSmallServer(delay)
+		s.run(1.8, 8*delay)
+		s.served, s.longestWait = 0, 0
+		s.run(1.8, 10*time.Second)
+
+		if len(s.waiters) > shortQueue || s.longestWait > time.Second {
+			t.Errorf("%v: %d requests wait, and those that were served waited up to %v", delay, len(s.waiters), s.longestWait)
+		}
+		if s.lastWait != delay {
+			t.Errorf("%v: a refused request waits for %v in all, want as long as in the queue", delay, s.lastWait)
+		}
+		if possible := 0.8 * 10 * smallCapacity; float64(s.served) < 0.95*possible {
+			t.Errorf("%v: served %d of %.0f possible requests", delay, s.served, possible)
+		}
+	}
+}
+
+func TestWaitGrowsOnlyWhileRefusalsTakeMostOfTheTime(t *testing.T) {
+	s := newSmallServer(MaxDelay)
+	s.run(4.5, 30*time.Second)
+	if want := maxWaitFactor * MaxDelay; s.lastWait != want {
+		t.Errorf("got a wait of %v at a saturated node, want %v", s.lastWait, want)
+	}
+
+	s.run(1.5, 10*time.Second)
+	if s.lastWait <= 2*MaxDelay {
+		t.Errorf("the wait fell to %v between two waves", s.lastWait)
+	}
+
+	s.run(0.5, earlyIdle+2*MaxDelay)
+	if s.early != (earlyRefusals{}) {
+		t.Errorf("a calm node has the state %+v", s.early)
+	}
+}
+
+func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
+	for _, delay := range longDelays {
+		s := newSmallServer(delay)
+		for s.refused == 0 {
+			s.run(3, time.Millisecond)
+		}
+		if s.longestWait < delay-target {
+			t.Errorf("%v: refusals began after waits of %v", delay, s.longestWait)
+		}
+
+		s.run(3, delay-target)
+		if s.refusedEarly > 0 {
+			t.Errorf("%v: %d requests were refused early in the first seconds", delay, s.refusedEarly)
+		}
+		s.run(3, delay)
+		if s.refusedEarly == 0 {
+			t.Errorf("%v: no request was refused early afterward", delay)
+		}
+	}
+}
+
+func TestShortDelayHasNoEarlyRefusals(t *testing.T) {
+	for _, delay := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, time.Second - time.Millisecond} {
+		s := newServer()
+		s.maxDelay = delay
+		for range 20 {
+			s.run(3, time.Second)
+			if s.early.rate > 0 {
+				t.Fatalf("%v: early refusals are on", delay)
+			}
+		}
+		if s.refused == 0 {
+			t.Errorf("%v: the server was not overloaded", delay)
+		}
+	}
+}
+
+// The clients of saturate come back at once, whether they retry or not.
+func TestJobThatKeepsItsConnectionsIsNotRefusedEarly(t *testing.T) {
+	for _, delay := range longDelays {
+		for _, factor := range []float64{1.02, 1.25, 2, 4} {
+			s := newSmallServer(delay)
+			s.connections.all = int64(s.fitting(factor))
+			for range 4 {
+				s.saturate(s.fitting(factor), 15*time.Second)
+				s.pause(0, longPause*3/4) // too short to be excused
+			}
+
+			if s.refused == 0 || s.refusedEarly > 0 {
+				t.Errorf("%v, factor %v: %d requests were refused, %d of them early", delay, factor, s.refused, s.refusedEarly)
+			}
+		}
+	}
+}
+
+func TestSlightlyTooLargeJobIsNotRefusedEarly(t *testing.T) {
+	for _, delay := range longDelays {
+		for _, factor := range []float64{1.02, 1.1, 1.2} {
+			s := newSmallServer(delay)
+			s.reconnects = true
+			s.saturate(s.fitting(factor), earlyPeriod)
+
+			if s.refused == 0 || s.refusedEarly > 0 {
+				t.Errorf("%v, factor %v: %d requests were refused, %d of them early", delay, factor, s.refused, s.refusedEarly)
+			}
+		}
+	}
+}
+
+func TestClientsThatIgnoreTheWaitAreStillServed(t *testing.T) {
+	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
+	s.reconnects = true
+	for _, server := range []*server{s, baseline} {
+		server.saturate(s.fitting(2), 3*earlyPeriod)
+	}
+
+	if s.refusedEarly == 0 || s.refused > earlyPerFailure*baseline.refused || s.served < baseline.served*2/3 {
+		t.Errorf("%d served and %d refused, %d of them early; without early refusals, %d and %d",
+			s.served, s.refused, s.refusedEarly, baseline.served, baseline.refused)
+	}
+}
+
+func TestEarlyRefusalsDoNotProlongThemselves(t *testing.T) {
+	s := newSmallServer(MaxDelay)
+	s.run(3, 30*time.Second)
+	if s.refusedEarly == 0 {
+		t.Fatal("the crowd was not refused early")
+	}
+
+	job := s.fitting(0.8)
+	s.saturate(job, earlyPeriod+MaxDelay)
+	s.refused = 0
+	s.saturate(job, earlyPeriod)
+	if s.refused > 0 {
+		t.Errorf("%d requests of a job that fits the queue were refused, long after the crowd", s.refused)
+	}
+}
+
+func TestConnectionsOverTheLimitCountOnlyBesideOverdueRequests(t *testing.T) {
+	for factor, want := range map[float64]bool{0.9: false, 1.05: true} {
+		s := newSmallServer(MaxDelay)
+		for range 300 {
+			s.saturate(s.fitting(factor), 100*time.Millisecond)
+			s.connections.all += smallCapacity / 10
+			s.connections.overLimit += smallCapacity / 10
+		}
+		if got := s.refusedEarly > 0; got != want {
+			t.Errorf("factor %v: %d requests were refused early", factor, s.refusedEarly)
+		}
+	}
+}
+
+// The shedder supplies the counts that the model's samples have.
+func TestShedderCountsAdmissionsAndConnections(t *testing.T) {
+	for name, test := range map[string]struct {
+		admitted, connections int
+		overLimit, want       bool
+	}{
+		"frequent failures":          {connections: 50, want: true},
+		"no new connections":         {},
+		"many admissions":            {admitted: 100, connections: 100},
+		"connections over the limit": {admitted: 100, connections: 100, overLimit: true, want: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCrowd()
+			defer c.stop()
+			c.queue.maxDelay = time.Second
+			c.congest()
+
+			for range 25 {
+				c.send(50, Write)
+				c.Shedder.admitted[Read].Add(int64(test.admitted))
+				for range test.connections {
+					c.CountConnection(test.overLimit)
+				}
+				c.sample(140*time.Millisecond, 2*minQueue)
+			}
+
+			if got := c.queue.early.rate > 0; got != test.want || c.refused.Load() == 0 {
+				t.Errorf("%s: early refusals are on: %v, after %d refusals", name, got, c.refused.Load())
+			}
+		})
+	}
+}
