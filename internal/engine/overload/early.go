@@ -7,45 +7,47 @@ const (
 	shortQueue = 2 * minQueue
 	// minEarlyDelay is the shortest maximum delay with early refusals. A client cannot be asked to wait for less.
 	minEarlyDelay = time.Second
-
-	// Failures are frequent from one for every admissionsPerFailure admissions. A job that is slightly too large stays below that.
-	admissionsPerFailure = 2
-	// Clients that wait for each response slow down by themselves, and keep their connections. Early refusals would only make them
-	// send more. They are recognized by more than overduePerConnection overdue requests for each new connection.
-	overduePerConnection = 10
-	// earlyPerFailure is the rate of early refusals, as a multiple of the rate of those failures. Without a limit, clients that
-	// come back at once would use up all of the processors' time.
-	earlyPerFailure = 2
-	// earlyBurst is how long an unused allowance is kept. It covers the gaps between the probes of a slow node.
-	earlyBurst = 2 * time.Second
-
-	// Early refusals end earlyPeriod after the last frequent failures, or once none was needed for earlyIdle.
+	// Early refusals end earlyPeriod after the last window with frequent failures, or once none was needed for earlyIdle. The
+	// period covers a crowd's retries and the recovery that follows.
 	earlyPeriod = 2 * time.Minute
 	earlyIdle   = 10 * time.Second
 )
 
-// A client that is refused early normally waits for the rest of the maximum delay, so it returns no later than from a full queue.
-// A longer wait can exceed its patience, although another node would serve it. The wait therefore grows only if refusing takes
-// most of the node's time.
+// Two allowances limit the early refusals. Clients that come back at once could otherwise use up all of the processors' time.
 const (
-	// refusalsPerDelay is the number of refusals per admission for which the wait is one maximum delay.
-	refusalsPerDelay = 2.5
-	maxWaitFactor    = 3
-	// waitDecay is the share of the wait that remains after a window. Clients that return in waves would otherwise shorten it
-	// just before the next wave.
-	waitDecay = 0.875
+	// earlyPerFailure is how much a window with frequent failures raises the allowed rate, as a multiple of their rate.
+	earlyPerFailure = 2
+	// earlyPerConnection is the number that each new connection allows. It spares clients that wait for each response. They keep
+	// their connections, and slow down by themselves.
+	earlyPerConnection = 5
+	// earlyBurst is how long an unused allowance is kept. It covers the gaps between the probes of a slow node.
+	earlyBurst = 2 * time.Second
+)
+
+// A client that is refused early normally waits for the rest of the maximum delay, so it returns no later than from a full queue.
+// A longer wait can exceed its patience, although another node would serve it. That is accepted only at a saturated node, whose
+// clients would otherwise time out before it reads their requests.
+const (
+	// saturatedRefusals is the number of refusals per admission from which a node is saturated.
+	saturatedRefusals = 25
+	// The wait grows by waitGrowth after each saturated window, up to maxWait maximum delays. After one such window, the Go client
+	// can still try another node.
+	waitGrowth, maxWait = 1.6, 4
+	// waitDecay is the share of a longer wait that remains after any other window. It is large because clients return in waves.
+	waitDecay = 0.75
 )
 
 // earlyRefusals decides when requests are refused before they are overdue, to wait in their clients instead of in the queue.
-// Only overdue requests start or prolong that. The zero value refuses none.
+// Only overdue requests start a period of early refusals, or extend it. The zero value refuses none.
 type earlyRefusals struct {
 	window window
 
 	rate      float64 // refusals that are allowed per second
-	allowance float64
-	raisedAt  time.Time // when the rate was last raised
+	raisedAt  time.Time
 	refusedAt time.Time
 	wait      time.Duration // of a refused request, in the queue and in its client together
+
+	allowedByRate, allowedByConnections float64
 }
 
 // window counts events for as long as the maximum delay. The first window begins with an overdue request.
@@ -58,16 +60,17 @@ type window struct {
 // connections counts new connections.
 type connections struct {
 	all       int64
-	overLimit int64 // arrived while the node had its maximum
+	overLimit int64 // the limit on connections has failed a client
 }
 
 // allow reports whether a request may be refused early, and if so counts it.
 func (e *earlyRefusals) allow(now time.Time) bool {
-	if e.allowance < 1 {
+	if e.allowedByRate < 1 || e.allowedByConnections < 1 {
 		return false
 	}
 
-	e.allowance--
+	e.allowedByRate--
+	e.allowedByConnections--
 	e.window.early++
 	e.refusedAt = now
 	return true
@@ -98,7 +101,9 @@ func (e *earlyRefusals) observe(s sample, gap, maxDelay time.Duration) {
 		e.closeWindow(s.at, maxDelay)
 	}
 
-	e.allowance = min(e.allowance+e.rate*gap.Seconds(), e.rate*earlyBurst.Seconds())
+	burst := e.rate * earlyBurst.Seconds()
+	e.allowedByRate = min(e.allowedByRate+e.rate*gap.Seconds(), burst)
+	e.allowedByConnections = min(e.allowedByConnections+earlyPerConnection*float64(s.connections.all), burst)
 }
 
 // closeWindow starts, adjusts or ends the early refusals.
@@ -107,12 +112,12 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 
 	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
 	failures := w.overdue + w.connections.overLimit
-	frequent := w.overdue > 0 && failures*admissionsPerFailure >= w.admitted
-	keepArriving := w.connections.all*overduePerConnection >= w.overdue
+	frequent := w.overdue > 0 && failures >= w.admitted // a job that is slightly too large has fewer
+	hasNewConnections := earlyPerConnection*w.connections.all >= w.overdue+w.early
 	expired := now.Sub(e.raisedAt) >= earlyPeriod || now.Sub(e.refusedAt) >= earlyIdle
 
 	switch {
-	case frequent && keepArriving && maxDelay >= minEarlyDelay:
+	case frequent && hasNewConnections && maxDelay >= minEarlyDelay:
 		e.rate += earlyPerFailure * float64(failures) / now.Sub(w.began).Seconds()
 		e.raisedAt = now
 	case expired:
@@ -120,8 +125,12 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 		return
 	}
 
-	refusalsPerAdmission := float64(w.overdue+w.early) / float64(max(w.admitted, 1))
-	factor := clamp(refusalsPerAdmission/refusalsPerDelay, 1, maxWaitFactor)
-	e.wait = time.Duration(max(factor*float64(maxDelay), waitDecay*float64(e.wait)))
+	change := waitDecay
+	if w.overdue+w.early > saturatedRefusals*w.admitted {
+		change = waitGrowth
+	}
+	wait := change * float64(max(e.wait, maxDelay))
+	e.wait = time.Duration(clamp(wait, float64(maxDelay), float64(maxWait*maxDelay)))
+
 	e.window = window{began: now}
 }

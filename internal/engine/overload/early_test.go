@@ -27,9 +27,9 @@ var longDelays = []time.Duration{3 * time.Second, MaxDelay}
 func TestCrowdWaitsInItsClients(t *testing.T) {
 	for _, delay := range longDelays {
 		s := newSmallServer(delay)
-		s.run(1.8, 8*delay)
+		s.run(2.2, 8*delay)
 		s.served, s.longestWait = 0, 0
-		s.run(1.8, 10*time.Second)
+		s.run(2.2, 10*time.Second)
 
 		if len(s.waiters) > shortQueue || s.longestWait > time.Second {
 			t.Errorf("%v: %d requests wait, and those that were served waited up to %v", delay, len(s.waiters), s.longestWait)
@@ -37,22 +37,28 @@ func TestCrowdWaitsInItsClients(t *testing.T) {
 		if s.lastWait != delay {
 			t.Errorf("%v: a refused request waits for %v in all, want as long as in the queue", delay, s.lastWait)
 		}
-		if possible := 0.8 * 10 * smallCapacity; float64(s.served) < 0.95*possible {
+		if possible := 0.7 * 10 * smallCapacity; float64(s.served) < 0.95*possible {
 			t.Errorf("%v: served %d of %.0f possible requests", delay, s.served, possible)
 		}
 	}
 }
 
-func TestWaitGrowsOnlyWhileRefusalsTakeMostOfTheTime(t *testing.T) {
+// A longer wait would make the Go client give up, although another node could serve it.
+func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 	s := newSmallServer(MaxDelay)
-	s.run(4.5, 30*time.Second)
-	if want := maxWaitFactor * MaxDelay; s.lastWait != want {
-		t.Errorf("got a wait of %v at a saturated node, want %v", s.lastWait, want)
-	}
-
-	s.run(1.5, 10*time.Second)
-	if s.lastWait <= 2*MaxDelay {
-		t.Errorf("the wait fell to %v between two waves", s.lastWait)
+	for _, phase := range []struct {
+		load   float64
+		length time.Duration
+		want   time.Duration
+	}{
+		{4, time.Minute, MaxDelay},
+		{5, 30 * time.Second, maxWait * MaxDelay}, // the refusals alone use up the capacity
+		{2, 40 * time.Second, MaxDelay},
+	} {
+		s.run(phase.load, phase.length)
+		if s.lastWait != phase.want {
+			t.Errorf("load %v: got a wait of %v, want %v", phase.load, s.lastWait, phase.want)
+		}
 	}
 
 	s.run(0.5, earlyIdle+2*MaxDelay)
@@ -118,7 +124,7 @@ func TestJobThatKeepsItsConnectionsIsNotRefusedEarly(t *testing.T) {
 
 func TestSlightlyTooLargeJobIsNotRefusedEarly(t *testing.T) {
 	for _, delay := range longDelays {
-		for _, factor := range []float64{1.02, 1.1, 1.2} {
+		for _, factor := range []float64{1.02, 1.1, 1.5} {
 			s := newSmallServer(delay)
 			s.reconnects = true
 			s.saturate(s.fitting(factor), earlyPeriod)
@@ -134,7 +140,7 @@ func TestClientsThatIgnoreTheWaitAreStillServed(t *testing.T) {
 	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
 	s.reconnects = true
 	for _, server := range []*server{s, baseline} {
-		server.saturate(s.fitting(2), 3*earlyPeriod)
+		server.saturate(s.fitting(2), 2*earlyPeriod)
 	}
 
 	if s.refusedEarly == 0 || s.refused > earlyPerFailure*baseline.refused || s.served < baseline.served*2/3 {
@@ -143,19 +149,41 @@ func TestClientsThatIgnoreTheWaitAreStillServed(t *testing.T) {
 	}
 }
 
-func TestEarlyRefusalsDoNotProlongThemselves(t *testing.T) {
+// newServerAfterCrowd returns a server that is refusing requests early.
+func newServerAfterCrowd(t *testing.T) *server {
+	t.Helper()
 	s := newSmallServer(MaxDelay)
 	s.run(3, 30*time.Second)
 	if s.refusedEarly == 0 {
 		t.Fatal("the crowd was not refused early")
 	}
+	return s
+}
 
-	job := s.fitting(0.8)
-	s.saturate(job, earlyPeriod+MaxDelay)
+func TestEarlyRefusalsDoNotProlongThemselves(t *testing.T) {
+	for reconnects, limit := range map[bool]time.Duration{false: MaxDelay, true: earlyPeriod} {
+		s := newServerAfterCrowd(t)
+		s.reconnects = reconnects
+
+		began := s.now
+		s.saturate(s.fitting(0.8), earlyPeriod+time.Minute) // the full queue serves this job whole
+		if lasted := s.lastRefusal.Sub(began); lasted > limit {
+			t.Errorf("a job was refused for %v after the crowd; it reconnects: %v", lasted, reconnects)
+		}
+	}
+}
+
+func TestBurstAfterACrowdIsNotRefused(t *testing.T) {
+	s := newServerAfterCrowd(t)
+	s.run(0.2, 3*time.Second)
+
 	s.refused = 0
-	s.saturate(job, earlyPeriod)
+	for range 5 {
+		s.run(4, time.Second/2)
+		s.run(0.2, 5*time.Second)
+	}
 	if s.refused > 0 {
-		t.Errorf("%d requests of a job that fits the queue were refused, long after the crowd", s.refused)
+		t.Errorf("%d requests were refused", s.refused)
 	}
 }
 
@@ -164,8 +192,8 @@ func TestConnectionsOverTheLimitCountOnlyBesideOverdueRequests(t *testing.T) {
 		s := newSmallServer(MaxDelay)
 		for range 300 {
 			s.saturate(s.fitting(factor), 100*time.Millisecond)
-			s.connections.all += smallCapacity / 10
-			s.connections.overLimit += smallCapacity / 10
+			s.connections.all += smallCapacity / 5
+			s.connections.overLimit += smallCapacity / 5
 		}
 		if got := s.refusedEarly > 0; got != want {
 			t.Errorf("factor %v: %d requests were refused early", factor, s.refusedEarly)

@@ -35,6 +35,7 @@ type conn struct {
 	// These fields are guarded by listener.mu.
 	element    *list.Element // this connection's element in network.conns
 	active     bool          // a request is in progress
+	used       bool          // a request has begun at some time
 	stalled    int           // number of stalled waits
 	backlog    int           // this connection's share of network.backlog
 	spareSince uint64        // Listener.spareSeq when it became spare; 0 while it is not spare

@@ -38,17 +38,33 @@ func TestNewConnectionDisplacesSpareOne(t *testing.T) {
 }
 
 func TestArrivalsAreReported(t *testing.T) {
-	for _, from := range []string{"192.0.2.1", proxy} { // the first displaces a connection, and the second waits
-		arrivals := make(chan bool, 3)
-		options := Options{Connections: 2, OnArrival: func(overLimit bool) { arrivals <- overLimit }}
+	for name, test := range map[string]struct {
+		from                string
+		used, wantOverLimit bool
+	}{
+		"displaces an idle connection":   {from: "192.0.2.1", used: true},
+		"displaces a new connection":     {from: "192.0.2.1", wantOverLimit: true},
+		"waits for a proxy's connection": {from: proxy, used: true, wantOverLimit: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			arrivals := make(chan bool, 2)
+			options := Options{Connections: 1, OnArrival: func(overLimit bool) { arrivals <- overLimit }}
 
-		withSite(t, options, func(t *testing.T, s *site) {
-			for i, want := range []bool{false, false, true} {
-				s.dial(from)
-				if got := <-arrivals; got != want {
-					t.Errorf("%s: connection %d was over the limit: %v, want %v", from, i+1, got, want)
+			withSite(t, options, func(t *testing.T, s *site) {
+				first := s.dial(test.from)
+				if test.used {
+					first.get("/200/1").status()
 				}
-			}
+				testutil.Sleep(0)
+
+				s.dial(test.from)
+				testutil.Sleep(0)
+				first.Close()
+
+				if got, want := [2]bool{<-arrivals, <-arrivals}, [2]bool{false, test.wantOverLimit}; got != want {
+					t.Errorf("the connections were over the limit: %v, want %v", got, want)
+				}
+			})
 		})
 	}
 }

@@ -3,7 +3,7 @@ package metrics
 import "cartd/internal/ops/status"
 
 var (
-	mOverloaded = describe("overloaded", "Whether the node is refusing requests because they wait longer than --max-queue-delay.")
+	mOverloaded = describe("overloaded", "Whether the node is refusing requests because they would wait longer than --max-queue-delay.")
 	mQueueDelay = describe("queue_delay_seconds", "Latest measurement of how long requests wait for a processor.")
 	mShed       = describe("requests_shed_total", "Requests refused because of --max-queue-delay, by priority: read, write or opening.", "priority")
 )
