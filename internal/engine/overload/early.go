@@ -7,34 +7,32 @@ const (
 	shortQueue = 2 * minQueue
 	// minEarlyDelay is the shortest maximum delay with early refusals. A client cannot be asked to wait for less.
 	minEarlyDelay = time.Second
-	// Early refusals end earlyPeriod after the last window with frequent failures, or once none was needed for earlyIdle. The
-	// period covers a crowd's retries and the recovery that follows.
-	earlyPeriod = 2 * time.Minute
-	earlyIdle   = 10 * time.Second
+	// Early refusals end once most requests have been served for settlingPeriod, in which the refused clients have returned. At
+	// the latest, they end earlyPeriod after the last frequent failures. That covers a crowd's retries and the recovery.
+	settlingPeriod = 20 * time.Second
+	earlyPeriod    = 2 * time.Minute
 )
 
 // Two allowances limit the early refusals. Clients that come back at once could otherwise use up all of the processors' time.
 const (
 	// earlyPerFailure is how much a window with frequent failures raises the allowed rate, as a multiple of their rate.
 	earlyPerFailure = 2
-	// earlyPerConnection is the number that each new connection allows. It spares clients that wait for each response. They keep
-	// their connections, and slow down by themselves.
+	// earlyPerConnection is the number that each new connection allows. Clients that wait for each response keep their connections,
+	// and slow down by themselves, so they alone cause no early refusals.
 	earlyPerConnection = 5
 	// earlyBurst is how long an unused allowance is kept. It covers the gaps between the probes of a slow node.
 	earlyBurst = 2 * time.Second
 )
 
 // A client that is refused early normally waits for the rest of the maximum delay, so it returns no later than from a full queue.
-// A longer wait can exceed its patience, although another node would serve it. That is accepted only at a saturated node, whose
-// clients would otherwise time out before it reads their requests.
+// A longer wait can exceed its patience, although another node would serve it. That is accepted only at a saturated node,
+// which is close to leaving its connections unread until their clients time out.
 const (
 	// saturatedRefusals is the number of refusals per admission from which a node is saturated.
 	saturatedRefusals = 25
-	// The wait grows by waitGrowth after each saturated window, up to maxWait maximum delays. After one such window, the Go client
-	// can still try another node.
-	waitGrowth, maxWait = 1.6, 4
-	// waitDecay is the share of a longer wait that remains after any other window. It is large because clients return in waves.
-	waitDecay = 0.75
+	// The wait grows by waitGrowth after each saturated window, up to maxWait maximum delays. After any other window it shrinks by
+	// waitDecay. With the default delay, it thus exceeds 8 s only while the node stays saturated. The Go client has 10 s.
+	waitGrowth, maxWait, waitDecay = 1.6, 4, 0.4
 )
 
 // earlyRefusals decides when requests are refused before they are overdue, to wait in their clients instead of in the queue.
@@ -45,6 +43,7 @@ type earlyRefusals struct {
 	rate      float64 // refusals that are allowed per second
 	raisedAt  time.Time
 	refusedAt time.Time
+	neededAt  time.Time     // the end of the last window in which most requests were refused
 	wait      time.Duration // of a refused request, in the queue and in its client together
 
 	allowedByRate, allowedByConnections float64
@@ -113,20 +112,25 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
 	failures := w.overdue + w.connections.overLimit
 	frequent := w.overdue > 0 && failures >= w.admitted // a job that is slightly too large has fewer
-	hasNewConnections := earlyPerConnection*w.connections.all >= w.overdue+w.early
-	expired := now.Sub(e.raisedAt) >= earlyPeriod || now.Sub(e.refusedAt) >= earlyIdle
+	refusals := w.overdue + w.early
+	hasNewConnections := earlyPerConnection*w.connections.all >= refusals
 
 	switch {
 	case frequent && hasNewConnections && maxDelay >= minEarlyDelay:
 		e.rate += earlyPerFailure * float64(failures) / now.Sub(w.began).Seconds()
 		e.raisedAt = now
-	case expired:
+		e.neededAt = now
+	case refusals > w.admitted:
+		e.neededAt = now
+	}
+
+	if now.Sub(e.neededAt) >= settlingPeriod || now.Sub(e.raisedAt) >= earlyPeriod {
 		*e = earlyRefusals{}
 		return
 	}
 
 	change := waitDecay
-	if w.overdue+w.early > saturatedRefusals*w.admitted {
+	if refusals > saturatedRefusals*w.admitted {
 		change = waitGrowth
 	}
 	wait := change * float64(max(e.wait, maxDelay))

@@ -61,7 +61,7 @@ func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 		}
 	}
 
-	s.run(0.5, earlyIdle+2*MaxDelay)
+	s.run(0.5, settlingPeriod+2*MaxDelay)
 	if s.early != (earlyRefusals{}) {
 		t.Errorf("a calm node has the state %+v", s.early)
 	}
@@ -170,6 +170,20 @@ func TestEarlyRefusalsDoNotProlongThemselves(t *testing.T) {
 		if lasted := s.lastRefusal.Sub(began); lasted > limit {
 			t.Errorf("a job was refused for %v after the crowd; it reconnects: %v", lasted, reconnects)
 		}
+	}
+}
+
+// Other clients' new connections allow early refusals of the job too.
+func TestEarlyRefusalsEndOnceMostRequestsAreServed(t *testing.T) {
+	s := newServerAfterCrowd(t)
+
+	began := s.now
+	for range earlyPeriod / time.Second {
+		s.connections.all += smallCapacity / 10
+		s.saturate(s.fitting(0.4), time.Second)
+	}
+	if lasted := s.lastRefusal.Sub(began); lasted > settlingPeriod+2*MaxDelay {
+		t.Errorf("a job was refused for %v after the crowd", lasted)
 	}
 }
 
