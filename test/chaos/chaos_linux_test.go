@@ -38,7 +38,17 @@ const (
 	crossWindow = time.Second
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	if os.Args[0] != quotaHelper {
+		goleak.VerifyTestMain(m)
+		return
+	}
+
+	if err := runQuotaHelper(os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
 
 // fixture holds the binaries and files that all clusters of a run share.
 type fixture struct {

@@ -117,12 +117,16 @@ func (n *node) start() {
 	if err := n.cmd.Start(); err != nil {
 		n.t.Fatal(err)
 	}
+
+	liftQuota := func() {}
+	if c.nemesis.limitsCPU {
+		liftQuota = n.quota.apply(n.t, n.cmd.Process)
+	}
+
 	n.done = make(chan struct{})
 	go func(cmd *exec.Cmd, done chan<- struct{}) {
 		defer close(done)
-		if c.nemesis.limitsCPU {
-			defer n.quota.apply(cmd.Process)()
-		}
+		defer liftQuota()
 		if c.nemesis.memoryLimit > 0 {
 			n.enforceLimit(cmd.Process)
 		}

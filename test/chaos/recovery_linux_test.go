@@ -20,11 +20,10 @@ var (
 )
 
 const (
-	// recoveryContainer allows enough connections for the requests that wait and retry.
-	recoveryContainer = 1024 * mib
-	// budgetPerCore is the default --memory in that container. The outage scales it with the CPU limit, so that its backlog
-	// weighs as much as on a node with one core.
-	budgetPerCore = 358 * mib
+	// largeContainer allows 8,608 connections.
+	largeContainer = 1024 * mib
+	// scaledContainer gives a node of 100m the Helm chart's ratio of --memory to cores, so that the backlog of an outage weighs as much.
+	scaledContainer = 384 * mib
 
 	// steadyCarts is large, so that the adds hardly lengthen a cart, which would lower the capacity during the run.
 	steadyCarts     = 3000
@@ -32,6 +31,8 @@ const (
 
 	crowdConnections = 20 // for each millicore of a node
 	crowdFactor      = 4  // the crowd's rate, in multiples of the capacity
+	// surgeFactor is the rate of a crowd of the steady shoppers, who retry, in multiples of the capacity.
+	surgeFactor = 1.5
 
 	// A share of the writes is measured over a window, which is longer than the interval between two saves of a cart.
 	window     = 10 * time.Second
@@ -48,18 +49,22 @@ const (
 // recoveryScenario is a scenario of TestRecovery.
 type recoveryScenario struct {
 	name        string
+	container   int64 // the memory limit, from which the nodes choose their settings
 	localStores bool
-	fillsMemory bool
+	retries     harness.RetryRule
 	// trigger disturbs the cluster, and returns as soon as the cause is gone.
 	trigger func(*recoveryRun, context.Context) error
 }
 
 var recoveryScenarios = []recoveryScenario{
-	{name: "crowd-postgresql", trigger: (*recoveryRun).sendCrowd},
-	{name: "crowd-sqlite", localStores: true, trigger: (*recoveryRun).sendCrowd},
-	{name: "outage", fillsMemory: true, trigger: (*recoveryRun).fillDuringOutage},
-	{name: "starved", trigger: (*recoveryRun).starveOneNode},
-	{name: "restart", trigger: (*recoveryRun).restartTogether},
+	{name: "crowd-postgresql", container: largeContainer, trigger: (*recoveryRun).sendCrowd},
+	{name: "crowd-sqlite", container: largeContainer, localStores: true, trigger: (*recoveryRun).sendCrowd},
+	{name: "surge-patient", container: largeContainer, retries: harness.RetryRule{Patience: 30 * time.Second}, trigger: (*recoveryRun).surge},
+	{name: "surge-small", container: smallContainer, trigger: (*recoveryRun).surge},
+	{name: "surge-browsers", container: smallContainer, retries: harness.RetryRule{Browsers: true}, trigger: (*recoveryRun).surge},
+	{name: "outage", container: scaledContainer, trigger: (*recoveryRun).fillDuringOutage},
+	{name: "starved", container: largeContainer, trigger: (*recoveryRun).starveOneNode},
+	{name: "restart", container: largeContainer, trigger: (*recoveryRun).restartTogether},
 }
 
 // TestRecovery checks that nodes with default settings and little CPU time return to serving a steady load by themselves,
@@ -78,17 +83,13 @@ func TestRecovery(t *testing.T) {
 			t.Fatal("interrupted")
 		}
 		t.Run(s.name, func(t *testing.T) {
-			n := nemesis{name: s.name, memoryLimit: recoveryContainer, localStores: s.localStores, limitsCPU: true}
-			if s.fillsMemory {
-				n.flags = []string{"--memory", fmt.Sprint(scaledBudget()/mib, "MiB")}
-			}
+			n := nemesis{name: s.name, memoryLimit: s.container, localStores: s.localStores, limitsCPU: true}
 			r := recoveryRun{cluster: newCluster(t, p, n, seed, *chaosRecovery), cartload: cartload, filler: harness.NewFiller(t)}
+			r.filler.DescribesLines = true
 			r.run(s)
 		})
 	}
 }
-
-func scaledBudget() int64 { return budgetPerCore * *chaosMillicores / 1000 }
 
 // recoveryRun is one scenario in progress.
 type recoveryRun struct {
@@ -105,17 +106,17 @@ type recoveryRun struct {
 }
 
 func (r *recoveryRun) run(s recoveryScenario) {
-	r.stage("prepare the carts", r.prepare)
+	r.stage("prepare the carts", func(ctx context.Context) error { return r.prepare(ctx, s.retries) })
 	r.stage("measure the capacity", r.measureCapacity)
 
-	r.load.Start(r.capacity / 2)
+	r.load.SetRate(r.capacity / 2)
 	r.timedStage("control", r.checkControl)
 	r.stage("trigger", func(ctx context.Context) error { return s.trigger(r, ctx) })
 	r.timedStage("recover", r.awaitServed)
 	r.timedStage("save the backlog", r.awaitBacklogSaved)
-	r.load.Stop()
 
 	r.limitAll(unlimited)
+	r.stage("stop the shoppers", r.load.Stop)
 	r.stage("save the carts", r.awaitAllSaved)
 	r.stage("audit the carts", func(ctx context.Context) error { return r.filler.Audit(ctx, r.apis()) })
 	r.judge()
@@ -168,11 +169,11 @@ func (r *recoveryRun) limitAll(millicores int64) {
 	}
 }
 
-func (r *recoveryRun) prepare(ctx context.Context) error {
+func (r *recoveryRun) prepare(ctx context.Context, retries harness.RetryRule) error {
 	if err := r.filler.Prepare(ctx, r.apis(), steadyCarts/2, steadyCartLines); err != nil {
 		return err
 	}
-	r.load = r.filler.NewSteadyLoad(r.apis())
+	r.load = r.filler.NewSteadyLoad(r.apis(), retries)
 
 	for _, node := range r.apis() {
 		if err := r.filler.Audit(ctx, []string{node}); err != nil { // so that no later request waits for a load
@@ -261,11 +262,27 @@ func (r *recoveryRun) sendCrowd(ctx context.Context) error {
 	if out, err := crowd.CombinedOutput(); err != nil {
 		return fmt.Errorf("cartload: %w\n%s", err, out)
 	}
-	if writes := r.writesSince(ctx, began); writes.P90 < time.Second {
+	r.checkOverloaded(ctx, began)
+	return nil
+}
+
+// surge raises the rate of the steady shoppers. Unlike cartload, they keep retrying after the crowd has gone.
+func (r *recoveryRun) surge(ctx context.Context) error {
+	began := time.Now()
+	r.load.SetRate(surgeFactor * r.capacity)
+	r.sleep(r.duration * 2 / 3)
+	r.load.SetRate(r.capacity / 2)
+
+	r.checkOverloaded(ctx, began)
+	return nil
+}
+
+// checkOverloaded checks that a crowd has delayed the writes.
+func (r *recoveryRun) checkOverloaded(ctx context.Context, since time.Time) {
+	if writes := r.writesSince(ctx, since); writes.P90 < time.Second {
 		r.failures = append(r.failures, fmt.Sprintf("the crowd did not overload the nodes: the p90 was %s", seconds(writes.P90)))
 		r.lateness = max(r.lateness, r.takeLateness())
 	}
-	return nil
 }
 
 // fillDuringOutage lifts the CPU limit while it fills the memory, which would otherwise take minutes.
@@ -279,7 +296,7 @@ func (r *recoveryRun) fillDuringOutage(ctx context.Context) error {
 		return err
 	}
 	for _, n := range r.nodes {
-		n.checkFull(scaledBudget())
+		n.checkFull(n.budget())
 	}
 
 	r.limitAll(*chaosMillicores)

@@ -47,7 +47,7 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 	r.host = net.addHost(prefix + "database")
 	for i := range nodes {
 		h := net.addHost(fmt.Sprint(prefix, "node-", i+1))
-		r.nodes = append(r.nodes, &node{host: h, region: r, log: filepath.Join(c.dir, h.name+".log"), quota: newQuota()})
+		r.nodes = append(r.nodes, &node{host: h, region: r, log: filepath.Join(c.dir, h.name+".log"), quota: newQuota(c.t)})
 	}
 	if n.localStores {
 		return r

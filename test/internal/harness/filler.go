@@ -31,6 +31,9 @@ const (
 // Filler fills the memory of nodes that have no database, and keeps writing afterwards. Every line has its own SKU, so
 // that [Filler.Audit] can check each write. The nodes must run with --dev, and each must own all carts of its region.
 type Filler struct {
+	// DescribesLines gives each line a title and an image URL, as in a real shop. Set it before the first write.
+	DescribesLines bool
+
 	t          testing.TB
 	client     *http.Client
 	skus       atomic.Int64 // the number of the last SKU

@@ -23,6 +23,7 @@ const (
 	OverCapacity Outcome = "cart-unavailable (memory budget)" // the node has no memory for another cart
 	NotDurable   Outcome = "not-durable"                      // the write may still take effect
 	MemoryFull   Outcome = "not-durable (memory budget)"      // the node has refused an edit, and must not keep it
+	TooLate      Outcome = "too late"                         // a browser has retried for longer than maxBrowserWrite
 )
 
 const (
@@ -73,7 +74,12 @@ func (f *Filler) newLines(n int, fields string) (skus []string, array string) {
 	for range n {
 		sku := fmt.Sprint("PART-", f.skus.Add(1))
 		skus = append(skus, sku)
-		objects = append(objects, fmt.Sprintf(`{%s"sku":%q,"unit_price":{"amount":100,"currency":"EUR"}}`, fields, sku))
+
+		description := ""
+		if f.DescribesLines {
+			description = fmt.Sprintf(`,"title":"Brass shelf bracket, 120 mm, %[1]s","image_url":"https://cdn.shop.example/files/products/brackets/%[1]s-front-1024x1024.jpg"`, sku)
+		}
+		objects = append(objects, fmt.Sprintf(`{%s"sku":%q,"unit_price":{"amount":100,"currency":"EUR"}%s}`, fields, sku, description))
 	}
 	return skus, "[" + strings.Join(objects, ",") + "]"
 }
@@ -99,13 +105,17 @@ func (f *Filler) post(ctx context.Context, url, body string, attempts int) (Resp
 }
 
 func (f *Filler) send(ctx context.Context, method, url, body string, header http.Header) (Response, error) {
+	return sendOnce(ctx, f.client, method, url, body, header)
+}
+
+func sendOnce(ctx context.Context, client *http.Client, method, url, body string, header http.Header) (Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return Response{}, err
 	}
 	r.Header = header
 	r.GetBody = nil // keeps the transport from making attempts of its own
-	return Send(f.client, r)
+	return Send(client, r)
 }
 
 func outcomeOf(a Response, err error) Outcome {

@@ -19,19 +19,31 @@ import (
 const (
 	// capacityClients keep a small cluster busy, and are too few to overload it.
 	capacityClients = 48
-	// steadyIdleConnections is the number of connections per node that the shoppers' load balancer keeps open.
-	steadyIdleConnections = 64
+	// attemptTimeout is how long a shopper waits for one response.
+	attemptTimeout = 10 * time.Second
 )
 
-// SteadyLoad is shoppers who arrive at a fixed rate, however slowly the nodes respond. Half of them read an active cart of a
-// [Filler], and half add to one. They retry as the Go client does, and each attempt goes to a random node.
-type SteadyLoad struct {
-	filler *Filler
-	client *http.Client
-	carts  []*filledCart
+// RetryRule says how the shoppers of a [SteadyLoad] retry. The zero value is the Go client's default.
+type RetryRule struct {
+	// Patience is how long the Go client retries.
+	Patience time.Duration
+	// Browsers selects the browser client's rule instead; see [browser].
+	Browsers bool
+}
 
-	stopArrivals context.CancelFunc
-	running      sync.WaitGroup
+// SteadyLoad is shoppers who arrive at a fixed rate, however slowly the nodes respond. Half of them read an active cart of a
+// [Filler], and half add to one. Each attempt goes to a random node.
+type SteadyLoad struct {
+	filler   *Filler
+	balancer http.RoundTripper
+	carts    []*filledCart
+	patience time.Duration
+	browsers []browser // empty with the Go client's rule
+
+	requests      context.Context
+	abortRequests context.CancelFunc
+	stopArrivals  context.CancelFunc
+	running       sync.WaitGroup
 
 	mu       sync.Mutex
 	writes   []steadyWrite // in the order of their starts
@@ -45,34 +57,25 @@ type steadyWrite struct {
 }
 
 // NewSteadyLoad returns a load that has not started. The filler must be prepared.
-func (f *Filler) NewSteadyLoad(nodes []string) *SteadyLoad {
-	transport := &http.Transport{MaxIdleConnsPerHost: steadyIdleConnections, DisableCompression: true}
+func (f *Filler) NewSteadyLoad(nodes []string, rule RetryRule) *SteadyLoad {
+	balancer := newRandomBalancer(f, nodes)
 	l := &SteadyLoad{
 		filler:       f,
-		client:       &http.Client{Transport: randomNode{filler: f, nodes: nodes, next: transport}},
+		balancer:     balancer,
 		carts:        slices.Concat(f.short, f.long),
+		patience:     rule.Patience,
 		stopArrivals: func() {},
 	}
+	l.requests, l.abortRequests = context.WithCancel(f.t.Context())
+	if rule.Browsers {
+		l.browsers = newBrowsers(l)
+	}
+
 	f.t.Cleanup(func() {
-		l.Stop()
-		transport.CloseIdleConnections()
+		l.running.Wait() // the test's context is done
+		balancer.close()
 	})
 	return l
-}
-
-// randomNode is a load balancer without health checks.
-type randomNode struct {
-	filler *Filler
-	nodes  []string
-	next   http.RoundTripper
-}
-
-func (b randomNode) RoundTrip(r *http.Request) (*http.Response, error) {
-	node := b.nodes[b.filler.intN(len(b.nodes))]
-	r = r.Clone(r.Context())
-	r.URL.Host = strings.TrimPrefix(node, "http://")
-	r.Host = ""
-	return b.next.RoundTrip(r)
 }
 
 // Capacity returns the requests per second that the nodes serve during d, to shoppers who wait for each response.
@@ -93,27 +96,37 @@ func (l *SteadyLoad) Capacity(ctx context.Context, d time.Duration) float64 {
 	return float64(served.Load()) / time.Since(began).Seconds()
 }
 
-// Start sends rate shoppers per second until [SteadyLoad.Stop] is called. Their requests are aborted when the test ends.
-func (l *SteadyLoad) Start(rate float64) {
-	requests := l.filler.t.Context()
-	arrivals, cancel := context.WithCancel(requests)
+// SetRate sends rate shoppers per second until it is called again, or [SteadyLoad.Stop] is. Their requests are aborted when the
+// test ends.
+func (l *SteadyLoad) SetRate(rate float64) {
+	l.stopArrivals()
+
+	arrivals, cancel := context.WithCancel(l.requests)
 	l.stopArrivals = cancel
 	interval := time.Duration(float64(time.Second) / rate)
 
 	l.running.Go(func() {
-		for due := time.Now(); retry.Sleep(arrivals, time.Until(due)); due = due.Add(interval) {
+		for due := time.Now(); ; due = due.Add(interval) {
+			if !retry.Sleep(arrivals, time.Until(due)) {
+				l.noteLateness(time.Since(due)) // the shoppers who are overdue never arrive
+				return
+			}
+
 			l.running.Go(func() {
 				l.noteLateness(time.Since(due))
-				l.visit(requests)
+				l.arrive(l.requests)
 			})
 		}
 	})
 }
 
-// Stop ends the arrivals, and waits for the requests in progress.
-func (l *SteadyLoad) Stop() {
+// Stop ends the arrivals, and waits for the requests in progress. If ctx is done first, it aborts them and returns an error.
+func (l *SteadyLoad) Stop(ctx context.Context) error {
 	l.stopArrivals()
+
+	defer context.AfterFunc(ctx, l.abortRequests)()
 	l.running.Wait()
+	return ctx.Err()
 }
 
 func (l *SteadyLoad) noteLateness(late time.Duration) {
@@ -132,26 +145,48 @@ func (l *SteadyLoad) TakeLateness() time.Duration {
 	return longest
 }
 
+func (l *SteadyLoad) arrive(ctx context.Context) {
+	if len(l.browsers) == 0 {
+		l.visit(ctx)
+		return
+	}
+
+	b := &l.browsers[l.filler.intN(len(l.browsers))]
+	if l.filler.intN(2) == 0 {
+		b.read(ctx)
+	} else {
+		b.add(ctx)
+	}
+}
+
+// visit reads or adds with the Go client.
 func (l *SteadyLoad) visit(ctx context.Context) Outcome {
 	cart := l.filler.pick(l.carts)
 	if l.filler.intN(2) == 0 {
 		return l.request(ctx, http.MethodGet, cart.path, nil)
 	}
 
-	l.mu.Lock()
-	i := len(l.writes)
-	l.writes = append(l.writes, steadyWrite{began: time.Now()})
-	l.mu.Unlock()
-
+	write := l.beginWrite()
 	skus, operations := l.filler.newLines(1, `"type":"add",`)
 	outcome := l.request(ctx, http.MethodPost, cart.path+"/operations", strings.NewReader(`{"operations":`+operations+`}`))
 	cart.record(skus, outcome)
+	l.endWrite(write, outcome)
+	return outcome
+}
 
+// beginWrite returns the new write's index.
+func (l *SteadyLoad) beginWrite() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes = append(l.writes, steadyWrite{began: time.Now()})
+	return len(l.writes) - 1
+}
+
+func (l *SteadyLoad) endWrite(i int, outcome Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.writes[i].took = time.Since(l.writes[i].began)
 	l.writes[i].outcome = outcome
-	return outcome
 }
 
 // request returns the outcome of the last attempt. Any problem but a 503 fails the test.
@@ -164,7 +199,7 @@ func (l *SteadyLoad) request(ctx context.Context, method, path string, body io.R
 	}
 	r.Header.Set("Content-Type", "application/json")
 
-	session := client.Session{HTTP: l.client}
+	session := client.Session{HTTP: minimalClient{&http.Client{Transport: l.balancer, Timeout: attemptTimeout}}, Patience: l.patience}
 	response, err := session.Do(r)
 	if err == nil {
 		_ = response.Body.Close() // the session has read it into memory
@@ -179,6 +214,16 @@ func (l *SteadyLoad) request(ctx context.Context, method, path string, body io.R
 		f.reportOnce.Do(func() { f.t.Errorf("%s %s: %v", method, path, err) })
 	}
 	return Outcome(strings.TrimPrefix(problem.Type, "/problems/"))
+}
+
+// minimalClient asks for only the changed lines, as a shopper who has read the cart does. A new session would not.
+type minimalClient struct{ *http.Client }
+
+func (c minimalClient) Do(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet {
+		r.Header.Set("Prefer", "return=minimal")
+	}
+	return c.Client.Do(r)
 }
 
 // WriteSummary describes the writes of a [SteadyLoad] that began in some period.
@@ -225,5 +270,12 @@ func (l *SteadyLoad) writesBetween(from, to time.Time) []steadyWrite {
 	byStart := func(w steadyWrite, at time.Time) int { return w.began.Compare(at) }
 	first, _ := slices.BinarySearchFunc(l.writes, from, byStart)
 	end, _ := slices.BinarySearchFunc(l.writes, to, byStart)
-	return slices.Clone(l.writes[first:end])
+
+	writes := slices.Clone(l.writes[first:end])
+	for i, w := range writes {
+		if len(l.browsers) > 0 && cmp.Or(w.took, time.Since(w.began)) > maxBrowserWrite {
+			writes[i].outcome = TooLate
+		}
+	}
+	return writes
 }
