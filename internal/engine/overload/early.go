@@ -17,8 +17,8 @@ const (
 const (
 	// earlyPerFailure is how much a window with frequent failures raises the allowed rate, as a multiple of their rate.
 	earlyPerFailure = 2
-	// earlyPerConnection is the number that each new connection allows. Clients that wait for each response keep their connections,
-	// and slow down by themselves, so they alone cause no early refusals.
+	// earlyPerConnection is the number that each new connection allows. Closed-loop clients slow down by themselves,
+	// and cause no early refusals if they reuse their connections.
 	earlyPerConnection = 5
 	// earlyBurst is how long an unused allowance is kept. It covers the gaps between the probes of a slow node.
 	earlyBurst = 2 * time.Second
@@ -59,7 +59,7 @@ type window struct {
 // connections counts new connections.
 type connections struct {
 	all       int64
-	overLimit int64 // the limit on connections has failed a client
+	overLimit int64 // had to wait for the connection limit, or displaced an unused connection
 }
 
 // allow reports whether a request may be refused early, and if so counts it.

@@ -216,7 +216,7 @@ func (l *SteadyLoad) request(ctx context.Context, method, path string, body io.R
 	return Outcome(strings.TrimPrefix(problem.Type, "/problems/"))
 }
 
-// minimalClient asks for only the changed lines, as a shopper who has read the cart does. A new session would not.
+// minimalClient requests minimal responses to writes. A new session omits that preference, because it has no cart context.
 type minimalClient struct{ *http.Client }
 
 func (c minimalClient) Do(r *http.Request) (*http.Response, error) {
