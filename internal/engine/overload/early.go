@@ -1,6 +1,9 @@
 package overload
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// shortQueue is the length to which early refusals cut the queue. It exceeds minQueue, so that the backlog stays present.
@@ -11,6 +14,8 @@ const (
 	// the latest, they end earlyPeriod after the last frequent failures. That covers a crowd's retries and the recovery.
 	settlingPeriod = 20 * time.Second
 	earlyPeriod    = 2 * time.Minute
+	// lengthTolerance is the share by which a steady queue's length varies. Early refusals of clients that wait halve it in one window.
+	lengthTolerance = 0.2
 )
 
 // Two allowances limit the early refusals. Clients that come back at once could otherwise use up all of the processors' time.
@@ -46,12 +51,17 @@ type earlyRefusals struct {
 	neededAt  time.Time     // the end of the last window in which most requests were refused
 	wait      time.Duration // of a refused request, in the queue and in its client together
 
+	// steadyLength is the queue's length when the rate was last raised after a steady window. If the queue stays that long, its
+	// clients come back at once, and early refusals only take time from serving them. A growing crowd would hide their effect.
+	steadyLength int
+
 	allowedByRate, allowedByConnections float64
 }
 
 // window counts events for as long as the maximum delay. The first window begins with an overdue request.
 type window struct {
 	began                    time.Time // zero unless the window is open
+	firstLength              int       // of the queue
 	admitted, early, overdue int64     // requests
 	connections              connections
 }
@@ -75,20 +85,20 @@ func (e *earlyRefusals) allow(now time.Time) bool {
 	return true
 }
 
-// countOverdue records the refusal of a request that has waited from since until now.
-func (e *earlyRefusals) countOverdue(since, now time.Time) {
+// countOverdue records the refusal of a request that has waited from since until now. length is that of the queue.
+func (e *earlyRefusals) countOverdue(since, now time.Time, length int) {
 	if since.Before(e.raisedAt) {
 		return // it does not show that the current rate is too low
 	}
 
 	if e.window.began.IsZero() {
-		e.window.began = now
+		e.window = window{began: now, firstLength: length}
 	}
 	e.window.overdue++
 }
 
-// observe applies a sample that has arrived gap after the previous one.
-func (e *earlyRefusals) observe(s sample, gap, maxDelay time.Duration) {
+// observe applies a sample that has arrived gap after the previous one. length is that of the queue.
+func (e *earlyRefusals) observe(s sample, length int, gap, maxDelay time.Duration) {
 	if e.window.began.IsZero() {
 		return
 	}
@@ -97,7 +107,7 @@ func (e *earlyRefusals) observe(s sample, gap, maxDelay time.Duration) {
 	e.window.connections.all += s.connections.all
 	e.window.connections.overLimit += s.connections.overLimit
 	if s.at.Sub(e.window.began) >= maxDelay {
-		e.closeWindow(s.at, maxDelay)
+		e.closeWindow(s.at, length, maxDelay)
 	}
 
 	burst := e.rate * earlyBurst.Seconds()
@@ -105,8 +115,8 @@ func (e *earlyRefusals) observe(s sample, gap, maxDelay time.Duration) {
 	e.allowedByConnections = min(e.allowedByConnections+earlyPerConnection*float64(s.connections.all), burst)
 }
 
-// closeWindow starts, adjusts or ends the early refusals.
-func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
+// closeWindow starts, adjusts, suspends or ends the early refusals.
+func (e *earlyRefusals) closeWindow(now time.Time, length int, maxDelay time.Duration) {
 	w := e.window
 
 	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
@@ -115,11 +125,23 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	refusals := w.overdue + w.early
 	hasNewConnections := earlyPerConnection*w.connections.all >= refusals
 
+	// At the connection limit, the length proves nothing, because other clients take the places of those that were refused.
+	belowLimit := w.connections.overLimit == 0
+	steady := belowLimit && isNear(length, w.firstLength)
+	draining := !steady && length < w.firstLength
+	futile := belowLimit && !draining && isNear(length, e.steadyLength)
+
 	switch {
+	case futile:
+		e.rate = 0
+		e.neededAt = now // so that they do not begin again within earlyPeriod
 	case frequent && hasNewConnections && maxDelay >= minEarlyDelay:
 		e.rate += earlyPerFailure * float64(failures) / now.Sub(w.began).Seconds()
 		e.raisedAt = now
 		e.neededAt = now
+		if steady {
+			e.steadyLength = length
+		}
 	case refusals > w.admitted:
 		e.neededAt = now
 	}
@@ -136,5 +158,10 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	wait := change * float64(max(e.wait, maxDelay))
 	e.wait = time.Duration(clamp(wait, float64(maxDelay), float64(maxWait*maxDelay)))
 
-	e.window = window{began: now}
+	e.window = window{began: now, firstLength: length}
+}
+
+// isNear reports whether a length differs from the reference by less than lengthTolerance. Nothing is near zero.
+func isNear(length, reference int) bool {
+	return math.Abs(float64(length-reference)) < lengthTolerance*float64(reference)
 }

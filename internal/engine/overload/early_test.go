@@ -136,16 +136,53 @@ func TestSlightlyTooLargeJobIsNotRefusedEarly(t *testing.T) {
 	}
 }
 
-func TestClientsThatIgnoreTheWaitAreStillServed(t *testing.T) {
-	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
+// The baseline's clients keep their connections, so none of them is refused early.
+func TestJobThatIgnoresTheWaitIsServedAsFast(t *testing.T) {
+	for _, delay := range longDelays {
+		for factor, refusalsPerRequest := range map[float64]time.Duration{1.4: 2, 1.7: 2, 2: 5} {
+			s, baseline := newSmallServer(delay), newSmallServer(delay)
+			s.reconnects = true
+			for _, server := range []*server{s, baseline} {
+				server.refusalCost = server.cost / refusalsPerRequest
+				server.saturate(s.fitting(factor), 2*earlyPeriod)
+			}
+
+			if s.refusedEarly == 0 || s.served < baseline.served*95/100 {
+				t.Errorf("%v, factor %v: %d were served and %d refused early; the baseline served %d",
+					delay, factor, s.served, s.refusedEarly, baseline.served)
+			}
+		}
+	}
+}
+
+func TestCrowdAfterAJobThatIgnoresTheWaitIsRefusedEarly(t *testing.T) {
+	s := newSmallServer(MaxDelay)
 	s.reconnects = true
-	for _, server := range []*server{s, baseline} {
-		server.saturate(s.fitting(2), 2*earlyPeriod)
+	s.saturate(s.fitting(2), 30*time.Second)
+	if s.refusedEarly == 0 || s.early.rate > 0 {
+		t.Fatalf("after %d early refusals of the job, their rate is %v", s.refusedEarly, s.early.rate)
 	}
 
-	if s.refusedEarly == 0 || s.refused > earlyPerFailure*baseline.refused || s.served < baseline.served*2/3 {
-		t.Errorf("%d served and %d refused, %d of them early; without early refusals, %d and %d",
-			s.served, s.refused, s.refusedEarly, baseline.served, baseline.refused)
+	s.run(3, time.Minute)
+	if len(s.waiters) > shortQueue {
+		t.Errorf("%d requests wait", len(s.waiters))
+	}
+}
+
+// The crowd's growth offsets the first early refusals, so the queue stays as long as it was.
+func TestGrowingCrowdIsNotTakenForAJob(t *testing.T) {
+	s := newSmallServer(MaxDelay)
+	load := 1.0
+	for s.early.rate == 0 {
+		load += 0.02
+		s.run(load, 100*time.Millisecond)
+	}
+
+	for range 6 {
+		s.run(min(1.3*load, 4), MaxDelay)
+		if s.early.rate == 0 {
+			t.Fatalf("early refusals were suspended with %d waiting requests", len(s.waiters))
+		}
 	}
 }
 
@@ -241,8 +278,8 @@ func TestShedderCountsAdmissionsAndConnections(t *testing.T) {
 				c.sample(140*time.Millisecond, 2*minQueue)
 			}
 
-			if got := c.queue.early.rate > 0; got != test.want || c.refused.Load() == 0 {
-				t.Errorf("%s: early refusals are on: %v, after %d refusals", name, got, c.refused.Load())
+			if got := !c.queue.early.raisedAt.IsZero(); got != test.want || c.refused.Load() == 0 {
+				t.Errorf("%s: early refusals began: %v, after %d refusals", name, got, c.refused.Load())
 			}
 		})
 	}
