@@ -1,6 +1,6 @@
 import { isOverload, sleep, withJitter, type Failure } from '../request.js';
 
-/** How often a shopper's action is tried before the cart says that it is unavailable. That takes about 10 s. */
+/** How often a shopper's action is tried before the cart says that it is unavailable. That takes 10 s if `Retry-After` is 1. */
 const maxAttempts = 8;
 
 /** Runs an action, and repeats it after `Retry-After` while an overloaded node refuses it. */
