@@ -14,8 +14,6 @@ const (
 	// the latest, they end earlyPeriod after the last frequent failures. That covers a crowd's retries and the recovery.
 	settlingPeriod = 20 * time.Second
 	earlyPeriod    = 2 * time.Minute
-	// lengthTolerance is the share by which a steady queue's length varies. Early refusals of clients that wait halve it in one window.
-	lengthTolerance = 0.2
 )
 
 // Two allowances limit the early refusals. Clients that come back at once could otherwise use up all of the processors' time.
@@ -27,6 +25,19 @@ const (
 	earlyPerConnection = 5
 	// earlyBurst is how long an unused allowance is kept. It covers the gaps between the probes of a slow node.
 	earlyBurst = 2 * time.Second
+)
+
+// Early refusals are suspended if they displace admissions and the queue stays long. Its clients then come back sooner for being
+// refused, as those of a job do.
+const (
+	// lengthTolerance is the share by which a steady queue's length varies.
+	lengthTolerance = 0.2
+	// minSteadyWindows exceeds one, because a growing crowd can offset the early refusals for a window.
+	minSteadyWindows = 2
+	// minAdmittedShare is the share of the earlier admissions below which early refusals do harm.
+	minAdmittedShare = 0.75
+	// longQueue is the length from which early refusals have not done their work.
+	longQueue = 2 * shortQueue
 )
 
 // A client that is refused early normally waits for the rest of the maximum delay, so it returns no later than from a full queue.
@@ -51,9 +62,9 @@ type earlyRefusals struct {
 	neededAt  time.Time     // the end of the last window in which most requests were refused
 	wait      time.Duration // of a refused request, in the queue and in its client together
 
-	// steadyLength is the queue's length when the rate was last raised after a steady window. If the queue stays that long, its
-	// clients come back at once, and early refusals only take time from serving them. A growing crowd would hide their effect.
-	steadyLength int
+	steadyWindows  int   // in a row
+	fullLength     int   // the queue's peak in the window that last raised the rate
+	admittedBefore int64 // in the window before the early refusals began or resumed
 
 	allowedByRate, allowedByConnections float64
 }
@@ -61,7 +72,7 @@ type earlyRefusals struct {
 // window counts events for as long as the maximum delay. The first window begins with an overdue request.
 type window struct {
 	began                    time.Time // zero unless the window is open
-	firstLength              int       // of the queue
+	firstLength, peakLength  int       // of the queue
 	admitted, early, overdue int64     // requests
 	connections              connections
 }
@@ -103,6 +114,7 @@ func (e *earlyRefusals) observe(s sample, length int, gap, maxDelay time.Duratio
 		return
 	}
 
+	e.window.peakLength = max(e.window.peakLength, length)
 	e.window.admitted += s.admitted
 	e.window.connections.all += s.connections.all
 	e.window.connections.overLimit += s.connections.overLimit
@@ -118,6 +130,11 @@ func (e *earlyRefusals) observe(s sample, length int, gap, maxDelay time.Duratio
 // closeWindow starts, adjusts, suspends or ends the early refusals.
 func (e *earlyRefusals) closeWindow(now time.Time, length int, maxDelay time.Duration) {
 	w := e.window
+	if w.isSteady(length) {
+		e.steadyWindows++
+	} else {
+		e.steadyWindows = 0
+	}
 
 	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
 	failures := w.overdue + w.connections.overLimit
@@ -125,23 +142,13 @@ func (e *earlyRefusals) closeWindow(now time.Time, length int, maxDelay time.Dur
 	refusals := w.overdue + w.early
 	hasNewConnections := earlyPerConnection*w.connections.all >= refusals
 
-	// At the connection limit, the length proves nothing, because other clients take the places of those that were refused.
-	belowLimit := w.connections.overLimit == 0
-	steady := belowLimit && isNear(length, w.firstLength)
-	draining := !steady && length < w.firstLength
-	futile := belowLimit && !draining && isNear(length, e.steadyLength)
-
 	switch {
-	case futile:
+	case e.isFutile(length):
 		e.rate = 0
-		e.neededAt = now // so that they do not begin again within earlyPeriod
+		e.neededAt = now // keeps the suspension until earlyPeriod ends
 	case frequent && hasNewConnections && maxDelay >= minEarlyDelay:
-		e.rate += earlyPerFailure * float64(failures) / now.Sub(w.began).Seconds()
-		e.raisedAt = now
+		e.raise(now, failures)
 		e.neededAt = now
-		if steady {
-			e.steadyLength = length
-		}
 	case refusals > w.admitted:
 		e.neededAt = now
 	}
@@ -161,7 +168,43 @@ func (e *earlyRefusals) closeWindow(now time.Time, length int, maxDelay time.Dur
 	e.window = window{began: now, firstLength: length}
 }
 
-// isNear reports whether a length differs from the reference by less than lengthTolerance. Nothing is near zero.
+// raise allows more early refusals after a window with the given number of failures.
+func (e *earlyRefusals) raise(now time.Time, failures int64) {
+	w := e.window
+	if e.rate == 0 {
+		e.admittedBefore = w.admitted
+	}
+
+	e.rate += earlyPerFailure * float64(failures) / now.Sub(w.began).Seconds()
+	e.raisedAt = now
+	e.fullLength = w.peakLength
+}
+
+// isFutile reports whether early refusals are to be suspended, or stay so, after a window that ends with the given length.
+func (e *earlyRefusals) isFutile(length int) bool {
+	w := e.window
+	if e.raisedAt.IsZero() || length < longQueue || w.isCapped(length) {
+		return false
+	}
+
+	if e.rate == 0 {
+		return isNear(w.peakLength, e.fullLength) // a job fills the queue as before, and a crowd grows or shrinks
+	}
+
+	admitsFewer := float64(w.admitted) < minAdmittedShare*float64(e.admittedBefore)
+	return admitsFewer && e.steadyWindows >= minSteadyWindows
+}
+
+// isSteady reports whether the queue is about as long as when the window began, without being capped.
+func (w window) isSteady(length int) bool {
+	return isNear(length, w.firstLength) && !w.isCapped(length)
+}
+
+// isCapped reports whether a limit holds the queue's length down. Other clients then take the places of those that were refused.
+func (w window) isCapped(length int) bool {
+	return w.connections.overLimit > 0 || isNear(length, maxWaiting)
+}
+
 func isNear(length, reference int) bool {
 	return math.Abs(float64(length-reference)) < lengthTolerance*float64(reference)
 }

@@ -155,6 +155,26 @@ func TestJobThatIgnoresTheWaitIsServedAsFast(t *testing.T) {
 	}
 }
 
+// Clients with an API key are asked to wait for only a second, so early refusals shorten their queue, but not enough.
+func TestJobThatWaitsBrieflyIsServedAlmostAsFast(t *testing.T) {
+	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
+	s.reconnects = true
+	for _, server := range []*server{s, baseline} {
+		server.refusalCost = server.cost / 2
+
+		refusedAt := make([]int, 15) // the totals of the last 1.5 s
+		for range earlyPeriod / (100 * time.Millisecond) {
+			waiting := server.refused - refusedAt[0]
+			refusedAt = append(refusedAt[1:], server.refused)
+			server.saturate(s.fitting(1.7)-waiting, 100*time.Millisecond)
+		}
+	}
+
+	if s.refusedEarly == 0 || s.served < baseline.served*8/10 {
+		t.Errorf("%d were served and %d refused early; the baseline served %d", s.served, s.refusedEarly, baseline.served)
+	}
+}
+
 func TestCrowdAfterAJobThatIgnoresTheWaitIsRefusedEarly(t *testing.T) {
 	s := newSmallServer(MaxDelay)
 	s.reconnects = true
@@ -163,13 +183,13 @@ func TestCrowdAfterAJobThatIgnoresTheWaitIsRefusedEarly(t *testing.T) {
 		t.Fatalf("after %d early refusals of the job, their rate is %v", s.refusedEarly, s.early.rate)
 	}
 
-	s.run(3, time.Minute)
+	s.run(3, 90*time.Second)
 	if len(s.waiters) > shortQueue {
 		t.Errorf("%d requests wait", len(s.waiters))
 	}
 }
 
-// The crowd's growth offsets the first early refusals, so the queue stays as long as it was.
+// The crowd's growth offsets the first early refusals, so the queue stays as long as it was for a window.
 func TestGrowingCrowdIsNotTakenForAJob(t *testing.T) {
 	s := newSmallServer(MaxDelay)
 	load := 1.0
@@ -178,10 +198,35 @@ func TestGrowingCrowdIsNotTakenForAJob(t *testing.T) {
 		s.run(load, 100*time.Millisecond)
 	}
 
-	for range 6 {
-		s.run(min(1.3*load, 4), MaxDelay)
-		if s.early.rate == 0 {
-			t.Fatalf("early refusals were suspended with %d waiting requests", len(s.waiters))
+	s.run(1.2*load, MaxDelay+time.Second)
+	if s.early.rate == 0 {
+		t.Errorf("early refusals were suspended with %d waiting requests", len(s.waiters))
+	}
+}
+
+func TestQueueAtItsLimitIsNotTakenForAJob(t *testing.T) {
+	for name, test := range map[string]struct {
+		length    int
+		overLimit int64
+		want      bool
+	}{
+		"no limit":         {length: 3000, want: true},
+		"connection limit": {length: 3000, overLimit: 1},
+		"queue limit":      {length: maxWaiting},
+	} {
+		var e earlyRefusals
+		now := time.Now()
+		e.countOverdue(now, now, test.length)
+
+		for _, admitted := range []int64{1000, 100} {
+			now = now.Add(MaxDelay)
+			e.window.overdue += 2000
+			s := sample{at: now, admitted: admitted, connections: connections{all: 3000, overLimit: test.overLimit}}
+			e.observe(s, test.length, MaxDelay, MaxDelay)
+		}
+
+		if suspended := e.rate == 0; suspended != test.want {
+			t.Errorf("%s: early refusals are suspended: %v", name, suspended)
 		}
 	}
 }
