@@ -18,16 +18,16 @@ type Shedder interface {
 
 // decider is a Shedder that can also ask a refused client to wait. Shedder is a released interface, and cannot gain the method.
 type decider interface {
-	Decide(p overload.Priority, mayWait bool) overload.Decision
+	Decide(r overload.Request) overload.Decision
 }
 
 var _ decider = (*overload.Shedder)(nil)
 
-func decide(shedder Shedder, p overload.Priority, mayWait bool) overload.Decision {
+func decide(shedder Shedder, r overload.Request) overload.Decision {
 	if d, ok := shedder.(decider); ok {
-		return d.Decide(p, mayWait)
+		return d.Decide(r)
 	}
-	return overload.Decision{Admitted: shedder.Admit(p, mayWait)}
+	return overload.Decision{Admitted: shedder.Admit(r.Priority, r.MayWait)}
 }
 
 var errShed = &problem{kind: overloaded, detail: "the node is overloaded, so nothing was read or changed; retry later"}
@@ -38,9 +38,12 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			x := exchangeOf(w)
-			mayWait := !s.observer.forwarded // the forwarding node would time out, and try other owners
 			e := endpointOf(r)
-			decision := decide(shedder, e.priorityFor(&x.caller), mayWait)
+			decision := decide(shedder, overload.Request{
+				Priority: e.priorityFor(&x.caller),
+				MayWait:  !s.observer.forwarded, // the forwarding node would time out, and try other owners
+				Patient:  e.isPatient(&x.caller),
+			})
 			x.shed = !decision.Admitted
 			waited := time.Since(x.began)
 			if waited > overload.MaxDelay {
@@ -48,7 +51,7 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 			}
 
 			if x.shed {
-				s.fail(w, r, e.refusalFor(&x.caller, decision.Wait))
+				s.fail(w, r, refusalWith(decision.Wait))
 				return
 			}
 			x.deferred = waited
@@ -57,10 +60,13 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 	}
 }
 
-// refusalFor returns the problem for a refused request to e, which asks the caller to wait. Some callers always get the usual
-// second: servers and commands with an API key give up on a longer wait, and a buyer waits for a quote.
-func (e *endpoint) refusalFor(c *caller, wait time.Duration) *problem {
-	if wait <= time.Second || c.hasKey() || e.pattern == quoteRoute {
+// isPatient reports whether the caller may be asked to wait for more than the usual second after a refused request to e.
+// Servers and commands with an API key give up on a longer wait, and a buyer waits for a quote.
+func (e *endpoint) isPatient(c *caller) bool { return !c.hasKey() && e.pattern != quoteRoute }
+
+// refusalWith returns the problem for a refused request whose client should wait.
+func refusalWith(wait time.Duration) *problem {
+	if wait <= time.Second {
 		return errShed
 	}
 

@@ -117,7 +117,10 @@ type earlyShedder struct {
 	wait time.Duration
 }
 
-func (s *earlyShedder) Decide(overload.Priority, bool) overload.Decision {
+func (s *earlyShedder) Decide(r overload.Request) overload.Decision {
+	if !r.Patient {
+		return overload.Decision{}
+	}
 	return overload.Decision{Wait: s.wait}
 }
 

@@ -144,7 +144,7 @@ func figures(t *testing.T) []figure {
 		{"listing a payment after {30 days}", "internal/engine/watch", "ReviewPeriod"},
 		{"keeps its units for only {7 days}", "cart/checkout", "LatePayment"},
 		{"in a copy that is over {7 days}", "cart/checkout", "LatePayment"},
-		{"With a delay below {1 s}", "internal/engine/overload", "minEarlyDelay"},
+		{"With a delay below {3 s}", "internal/engine/overload", "minEarlyDelay"},
 		{"served most requests for about {20 s}", "internal/engine/overload", "settlingPeriod"},
 		{"otherwise after about {2 minutes}", "internal/engine/overload", "earlyPeriod"},
 		{"until about {300} are left", "internal/engine/overload", "shortQueue"},

@@ -22,12 +22,20 @@ func (s *server) fitting(factor float64) int {
 	return int(factor * smallCapacity * s.maxDelay.Seconds())
 }
 
+// runCrowd is like run, but begins with a small overload until requests are overdue. A crowd grows like that as it retries.
+func (s *server) runCrowd(load float64, d time.Duration) {
+	for s.refused == 0 {
+		s.run(1.3, time.Millisecond)
+	}
+	s.run(load, d)
+}
+
 var longDelays = []time.Duration{3 * time.Second, MaxDelay}
 
 func TestCrowdWaitsInItsClients(t *testing.T) {
 	for _, delay := range longDelays {
 		s := newSmallServer(delay)
-		s.run(2.2, 8*delay)
+		s.runCrowd(2.2, 8*delay)
 		s.served, s.longestWait = 0, 0
 		s.run(2.2, 10*time.Second)
 
@@ -46,6 +54,7 @@ func TestCrowdWaitsInItsClients(t *testing.T) {
 // A longer wait would make the Go client give up, although another node could serve it.
 func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 	s := newSmallServer(MaxDelay)
+	s.runCrowd(4, 0)
 	for _, phase := range []struct {
 		load   float64
 		length time.Duration
@@ -70,9 +79,7 @@ func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
 	for _, delay := range longDelays {
 		s := newSmallServer(delay)
-		for s.refused == 0 {
-			s.run(3, time.Millisecond)
-		}
+		s.runCrowd(3, 0)
 		if s.longestWait < delay-target {
 			t.Errorf("%v: refusals began after waits of %v", delay, s.longestWait)
 		}
@@ -81,7 +88,7 @@ func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
 		if s.refusedEarly > 0 {
 			t.Errorf("%v: %d requests were refused early in the first seconds", delay, s.refusedEarly)
 		}
-		s.run(3, delay)
+		s.run(3, 2*delay)
 		if s.refusedEarly == 0 {
 			t.Errorf("%v: no request was refused early afterward", delay)
 		}
@@ -89,9 +96,9 @@ func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
 }
 
 func TestShortDelayHasNoEarlyRefusals(t *testing.T) {
-	for _, delay := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, time.Second - time.Millisecond} {
-		s := newServer()
-		s.maxDelay = delay
+	for _, delay := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, time.Second, minEarlyDelay - time.Millisecond} {
+		s := newSmallServer(delay)
+		s.runCrowd(3, 0)
 		for range 20 {
 			s.run(3, time.Second)
 			if s.early.rate > 0 {
@@ -122,11 +129,13 @@ func TestJobThatKeepsItsConnectionsIsNotRefusedEarly(t *testing.T) {
 	}
 }
 
-func TestSlightlyTooLargeJobIsNotRefusedEarly(t *testing.T) {
+// With a new connection, a refusal costs about half as much as a request that is served.
+func TestJobThatReconnectsIsNotRefusedEarly(t *testing.T) {
 	for _, delay := range longDelays {
-		for _, factor := range []float64{1.02, 1.1, 1.5} {
+		for _, factor := range []float64{1.02, 1.1, 1.4, 1.7} {
 			s := newSmallServer(delay)
 			s.reconnects = true
+			s.refusalCost = s.cost / 2
 			s.saturate(s.fitting(factor), earlyPeriod)
 
 			if s.refused == 0 || s.refusedEarly > 0 {
@@ -136,98 +145,50 @@ func TestSlightlyTooLargeJobIsNotRefusedEarly(t *testing.T) {
 	}
 }
 
-// The baseline's clients keep their connections, so none of them is refused early.
-func TestJobThatIgnoresTheWaitIsServedAsFast(t *testing.T) {
-	for _, delay := range longDelays {
-		for factor, refusalsPerRequest := range map[float64]time.Duration{1.4: 2, 1.7: 2, 2: 5} {
-			s, baseline := newSmallServer(delay), newSmallServer(delay)
-			s.reconnects = true
-			for _, server := range []*server{s, baseline} {
-				server.refusalCost = server.cost / refusalsPerRequest
-				server.saturate(s.fitting(factor), 2*earlyPeriod)
-			}
-
-			if s.refusedEarly == 0 || s.served < baseline.served*95/100 {
-				t.Errorf("%v, factor %v: %d were served and %d refused early; the baseline served %d",
-					delay, factor, s.served, s.refusedEarly, baseline.served)
-			}
-		}
-	}
-}
-
-// Clients with an API key are asked to wait for only a second, so early refusals shorten their queue, but not enough.
-func TestJobThatWaitsBrieflyIsServedAlmostAsFast(t *testing.T) {
+// Its clients come back at once, so only the allowed rate leaves time to serve them.
+func TestJobThatGrowsLikeACrowdIsStillServed(t *testing.T) {
 	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
 	s.reconnects = true
 	for _, server := range []*server{s, baseline} {
-		server.refusalCost = server.cost / 2
-
-		refusedAt := make([]int, 15) // the totals of the last 1.5 s
-		for range earlyPeriod / (100 * time.Millisecond) {
-			waiting := server.refused - refusedAt[0]
-			refusedAt = append(refusedAt[1:], server.refused)
-			server.saturate(s.fitting(1.7)-waiting, 100*time.Millisecond)
-		}
+		server.saturate(s.fitting(1.2), 4*MaxDelay)
+		server.saturate(s.fitting(2), 2*earlyPeriod)
 	}
 
-	if s.refusedEarly == 0 || s.served < baseline.served*8/10 {
-		t.Errorf("%d were served and %d refused early; the baseline served %d", s.served, s.refusedEarly, baseline.served)
+	if s.refusedEarly == 0 || s.refused > earlyPerFailure*baseline.refused || s.served < baseline.served*2/3 {
+		t.Errorf("%d served and %d refused, %d of them early; without early refusals, %d and %d",
+			s.served, s.refused, s.refusedEarly, baseline.served, baseline.refused)
 	}
 }
 
-func TestCrowdAfterAJobThatIgnoresTheWaitIsRefusedEarly(t *testing.T) {
+// It is too large from its first moment, so its queue is full before a request is overdue.
+func TestCrowdThatCannotGrowIsRefusedEarlyOnlyAtASaturatedNode(t *testing.T) {
+	for load, want := range map[float64]bool{3: false, 4.9: true} {
+		s := newSmallServer(MaxDelay)
+		s.run(load, time.Minute)
+		if got := s.refusedEarly > 0; got != want {
+			t.Errorf("load %v: %d requests were refused early", load, s.refusedEarly)
+		}
+	}
+}
+
+func TestImpatientClientsCauseNoEarlyRefusals(t *testing.T) {
 	s := newSmallServer(MaxDelay)
-	s.reconnects = true
-	s.saturate(s.fitting(2), 30*time.Second)
-	if s.refusedEarly == 0 || s.early.rate > 0 {
-		t.Fatalf("after %d early refusals of the job, their rate is %v", s.refusedEarly, s.early.rate)
-	}
-
-	s.run(3, 90*time.Second)
-	if len(s.waiters) > shortQueue {
-		t.Errorf("%d requests wait", len(s.waiters))
+	s.impatient = true
+	s.runCrowd(3, time.Minute)
+	if s.refused == 0 || s.early.rate > 0 {
+		t.Errorf("%d requests were refused, and the rate of early refusals is %v", s.refused, s.early.rate)
 	}
 }
 
-// The crowd's growth offsets the first early refusals, so the queue stays as long as it was for a window.
-func TestGrowingCrowdIsNotTakenForAJob(t *testing.T) {
-	s := newSmallServer(MaxDelay)
-	load := 1.0
-	for s.early.rate == 0 {
-		load += 0.02
-		s.run(load, 100*time.Millisecond)
-	}
+func TestImpatientClientIsNotAskedToWait(t *testing.T) {
+	s := newServerAfterCrowd(t)
+	s.impatient = true
+	s.run(3, time.Second) // replaces the queue
 
-	s.run(1.2*load, MaxDelay+time.Second)
-	if s.early.rate == 0 {
-		t.Errorf("early refusals were suspended with %d waiting requests", len(s.waiters))
-	}
-}
-
-func TestQueueAtItsLimitIsNotTakenForAJob(t *testing.T) {
-	for name, test := range map[string]struct {
-		length    int
-		overLimit int64
-		want      bool
-	}{
-		"no limit":         {length: 3000, want: true},
-		"connection limit": {length: 3000, overLimit: 1},
-		"queue limit":      {length: maxWaiting},
-	} {
-		var e earlyRefusals
-		now := time.Now()
-		e.countOverdue(now, now, test.length)
-
-		for _, admitted := range []int64{1000, 100} {
-			now = now.Add(MaxDelay)
-			e.window.overdue += 2000
-			s := sample{at: now, admitted: admitted, connections: connections{all: 3000, overLimit: test.overLimit}}
-			e.observe(s, test.length, MaxDelay, MaxDelay)
-		}
-
-		if suspended := e.rate == 0; suspended != test.want {
-			t.Errorf("%s: early refusals are suspended: %v", name, suspended)
-		}
+	s.refused, s.refusedEarly = 0, 0
+	s.run(3, MaxDelay)
+	if s.refused == 0 || s.refusedEarly > 0 || len(s.waiters) > shortQueue {
+		t.Errorf("%d of %d refused clients were asked to wait, and %d requests are queued", s.refusedEarly, s.refused, len(s.waiters))
 	}
 }
 
@@ -235,7 +196,7 @@ func TestQueueAtItsLimitIsNotTakenForAJob(t *testing.T) {
 func newServerAfterCrowd(t *testing.T) *server {
 	t.Helper()
 	s := newSmallServer(MaxDelay)
-	s.run(3, 30*time.Second)
+	s.runCrowd(3, 30*time.Second)
 	if s.refusedEarly == 0 {
 		t.Fatal("the crowd was not refused early")
 	}
@@ -311,11 +272,11 @@ func TestShedderCountsAdmissionsAndConnections(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCrowd()
 			defer c.stop()
-			c.queue.maxDelay = time.Second
+			c.queue.maxDelay = minEarlyDelay
 			c.congest()
 
-			for range 25 {
-				c.send(50, Write)
+			for i := range 75 {
+				c.send(25+i, Write)
 				c.Shedder.admitted[Read].Add(int64(test.admitted))
 				for range test.connections {
 					c.CountConnection(test.overLimit)
@@ -323,8 +284,8 @@ func TestShedderCountsAdmissionsAndConnections(t *testing.T) {
 				c.sample(140*time.Millisecond, 2*minQueue)
 			}
 
-			if got := !c.queue.early.raisedAt.IsZero(); got != test.want || c.refused.Load() == 0 {
-				t.Errorf("%s: early refusals began: %v, after %d refusals", name, got, c.refused.Load())
+			if got := c.queue.early.rate > 0; got != test.want || c.refused.Load() == 0 {
+				t.Errorf("%s: early refusals are on: %v, after %d refusals", name, got, c.refused.Load())
 			}
 		})
 	}

@@ -12,6 +12,7 @@ type server struct {
 	queue
 	forwarded         bool // no request may wait
 	reconnects        bool // the clients of saturate open a connection for each request
+	impatient         bool
 	cost, refusalCost time.Duration
 	now               time.Time
 
@@ -104,7 +105,7 @@ func (s *server) admit() {
 	case s.forwarded:
 		s.refuse(p)
 	default:
-		s.add(waiter{priority: p, since: since, decide: func(d Decision) {
+		s.add(waiter{priority: p, patient: !s.impatient, since: since, decide: func(d Decision) {
 			if d.Wait > 0 {
 				s.refusedEarly++
 				s.lastWait = s.now.Sub(since) + d.Wait

@@ -34,7 +34,7 @@ func newCrowd() *crowd {
 func (c *crowd) send(n int, p Priority) {
 	for range n {
 		go func() {
-			if c.Admit(p, true) {
+			if c.Decide(Request{Priority: p, MayWait: true, Patient: true}).Admitted {
 				c.admitted.Add(1)
 			} else {
 				c.refused.Add(1)
