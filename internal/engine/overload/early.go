@@ -8,7 +8,7 @@ const (
 	// minEarlyDelay is the shortest maximum delay with early refusals. A client returns up to a second sooner from one than from a
 	// full queue, which would add too many attempts with a shorter delay.
 	minEarlyDelay = 3 * time.Second
-	// minGrowth is the factor by which the queue must have grown since requests became overdue. That of a crowd grows with its
+	// minGrowth is the factor by which the queue must have grown while failures are frequent. That of a crowd grows with its
 	// retries. That of a job does not, and its clients would only come back sooner for being refused early.
 	minGrowth = 1.3
 	// Early refusals end once most requests have been served for settlingPeriod, in which the refused clients have returned. At
@@ -43,7 +43,7 @@ const (
 // Only overdue requests start a period of early refusals, or extend it. The zero value refuses none.
 type earlyRefusals struct {
 	window     window
-	peakBefore int // the queue's greatest length before the first window
+	peakBefore int // the queue's greatest length before failures became frequent
 
 	rate      float64 // refusals that are allowed per second
 	raisedAt  time.Time
@@ -127,7 +127,7 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
 	// Impatient requests do not count, because they would return after a second.
 	failures := w.overduePatient + w.connections.overLimit
-	frequent := w.overdue > 0 && failures >= w.admitted
+	frequent := w.overduePatient > 0 && failures >= w.admitted
 	hasNewConnections := earlyPerConnection*w.connections.all >= w.refusals()
 
 	switch {
@@ -142,6 +142,10 @@ func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	if e.isOver(now) {
 		*e = earlyRefusals{peakBefore: w.peak}
 		return
+	}
+
+	if !frequent {
+		e.peakBefore = max(e.peakBefore, w.peak)
 	}
 
 	change := waitDecay
@@ -160,10 +164,10 @@ func (e *earlyRefusals) isCrowd(maxDelay time.Duration) bool {
 	hasGrown := float64(e.window.peak) >= minGrowth*float64(e.peakBefore)
 
 	// In these cases the queue cannot grow. A single saturated window proves nothing, because a job's refusals come in waves.
-	lacksConnections := e.window.connections.overLimit > 0
+	isAtLimit := e.window.connections.overLimit > 0 || e.window.peak >= maxWaiting
 	staysSaturated := e.window.isSaturated() && e.wait > maxDelay
 
-	return hasBegun || hasGrown || lacksConnections || staysSaturated
+	return hasBegun || hasGrown || isAtLimit || staysSaturated
 }
 
 // isOver reports whether no further window is needed.

@@ -22,11 +22,16 @@ func (s *server) fitting(factor float64) int {
 	return int(factor * smallCapacity * s.maxDelay.Seconds())
 }
 
-// runCrowd is like run, but begins with a small overload until requests are overdue. A crowd grows like that as it retries.
-func (s *server) runCrowd(load float64, d time.Duration) {
+func (s *server) runUntilOverdue() {
 	for s.refused == 0 {
-		s.run(1.3, time.Millisecond)
+		s.run(2, time.Millisecond)
 	}
+}
+
+// runCrowd is like run, but the load first grows while requests are overdue, as it does when clients retry.
+func (s *server) runCrowd(load float64, d time.Duration) {
+	s.runUntilOverdue()
+	s.run(3, s.maxDelay)
 	s.run(load, d)
 }
 
@@ -54,7 +59,7 @@ func TestCrowdWaitsInItsClients(t *testing.T) {
 // A longer wait would make the Go client give up, although another node could serve it.
 func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 	s := newSmallServer(MaxDelay)
-	s.runCrowd(4, 0)
+	s.runUntilOverdue()
 	for _, phase := range []struct {
 		load   float64
 		length time.Duration
@@ -79,7 +84,7 @@ func TestWaitGrowsOnlyAtASaturatedNode(t *testing.T) {
 func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
 	for _, delay := range longDelays {
 		s := newSmallServer(delay)
-		s.runCrowd(3, 0)
+		s.runUntilOverdue()
 		if s.longestWait < delay-target {
 			t.Errorf("%v: refusals began after waits of %v", delay, s.longestWait)
 		}
@@ -98,7 +103,7 @@ func TestNoEarlyRefusalBeforeRequestsWereOverdueForAWhile(t *testing.T) {
 func TestShortDelayHasNoEarlyRefusals(t *testing.T) {
 	for _, delay := range []time.Duration{50 * time.Millisecond, 500 * time.Millisecond, time.Second, minEarlyDelay - time.Millisecond} {
 		s := newSmallServer(delay)
-		s.runCrowd(3, 0)
+		s.runUntilOverdue()
 		for range 20 {
 			s.run(3, time.Second)
 			if s.early.rate > 0 {
@@ -145,13 +150,29 @@ func TestJobThatReconnectsIsNotRefusedEarly(t *testing.T) {
 	}
 }
 
+func TestJobThatRampsUpIsNotRefusedEarly(t *testing.T) {
+	s := newSmallServer(MaxDelay)
+	s.reconnects = true
+	s.refusalCost = s.cost / 2
+
+	const steps = 60
+	for step := range steps {
+		s.saturate(s.fitting(1.6*float64(step)/steps), time.Second)
+	}
+	s.saturate(s.fitting(1.6), time.Minute)
+
+	if s.refused == 0 || s.refusedEarly > 0 {
+		t.Errorf("%d requests were refused, %d of them early", s.refused, s.refusedEarly)
+	}
+}
+
 // Its clients come back at once, so only the allowed rate leaves time to serve them.
 func TestJobThatGrowsLikeACrowdIsStillServed(t *testing.T) {
 	s, baseline := newSmallServer(MaxDelay), newSmallServer(MaxDelay)
 	s.reconnects = true
 	for _, server := range []*server{s, baseline} {
-		server.saturate(s.fitting(1.2), 4*MaxDelay)
-		server.saturate(s.fitting(2), 2*earlyPeriod)
+		server.saturate(s.fitting(1.7), 4*MaxDelay)
+		server.saturate(s.fitting(2.3), 2*earlyPeriod)
 	}
 
 	if s.refusedEarly == 0 || s.refused > earlyPerFailure*baseline.refused || s.served < baseline.served*2/3 {
@@ -171,10 +192,28 @@ func TestCrowdThatCannotGrowIsRefusedEarlyOnlyAtASaturatedNode(t *testing.T) {
 	}
 }
 
+func TestCrowdThatFillsTheQueueIsRefusedEarly(t *testing.T) {
+	const capacity = 2000 // its requests of 5 s are half of maxWaiting
+
+	s := newSmallServer(MaxDelay)
+	s.cost = time.Second / capacity
+	s.refusalCost = s.cost * 2 / 5
+	s.run(1.9, 40*time.Second)
+	s.run(2.1, 20*time.Second)
+	if s.refusedEarly == 0 {
+		t.Errorf("no request was refused early, with %d in the queue", len(s.waiters))
+	}
+}
+
 func TestImpatientClientsCauseNoEarlyRefusals(t *testing.T) {
 	s := newSmallServer(MaxDelay)
 	s.impatient = true
-	s.runCrowd(3, time.Minute)
+	s.runUntilOverdue()
+	for range 60 {
+		s.connections.overLimit += smallCapacity
+		s.run(3, time.Second)
+	}
+
 	if s.refused == 0 || s.early.rate > 0 {
 		t.Errorf("%d requests were refused, and the rate of early refusals is %v", s.refused, s.early.rate)
 	}
@@ -196,7 +235,7 @@ func TestImpatientClientIsNotAskedToWait(t *testing.T) {
 func newServerAfterCrowd(t *testing.T) *server {
 	t.Helper()
 	s := newSmallServer(MaxDelay)
-	s.runCrowd(3, 30*time.Second)
+	s.runCrowd(3, time.Minute)
 	if s.refusedEarly == 0 {
 		t.Fatal("the crowd was not refused early")
 	}
