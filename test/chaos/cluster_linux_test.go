@@ -47,6 +47,7 @@ type cluster struct {
 	withinMemory context.Context
 	outOfMemory  context.CancelFunc
 
+	network *network
 	regions []*region
 	nodes   []*node // the nodes of all regions
 
@@ -81,9 +82,9 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 	if err := os.WriteFile(c.key, []byte(gossip.GenerateKey().Text()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	net := newNetwork(t)
+	c.network = newNetwork(t)
 	for i := range max(1, n.regions) {
-		r := newRegion(c, net, p, n, i)
+		r := newRegion(c, c.network, p, n, i)
 		c.regions = append(c.regions, r)
 		c.nodes = append(c.nodes, r.nodes...)
 	}

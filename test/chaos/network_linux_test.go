@@ -10,7 +10,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"cartd/test/internal/netns"
 )
@@ -82,6 +85,30 @@ func (n *network) address(i byte) netip.Addr {
 	a := n.prefix.Addr().As4()
 	a[3] = i
 	return netip.AddrFrom4(a)
+}
+
+// addDialers gives the root namespace more addresses, and returns a dialer for each. A crowd from one address would use up
+// its ports, and the search for a free one would starve the test.
+func (n *network) addDialers() []*net.Dialer {
+	n.t.Helper()
+	const first, last = 2, 5 // below the hosts' addresses
+
+	var dialers []*net.Dialer
+	for i := byte(first); i <= last; i++ {
+		address := n.address(i)
+		netns.IP(n.t, "address", "add", netip.PrefixFrom(address, n.prefix.Bits()).String(), "dev", n.bridge)
+		dialers = append(dialers, &net.Dialer{LocalAddr: &net.TCPAddr{IP: address.AsSlice()}, KeepAlive: -1, Control: deferPortChoice})
+	}
+	return dialers
+}
+
+// deferPortChoice lets connections to different hosts share a local port, although they are bound to an address.
+func deferPortChoice(_, _ string, conn syscall.RawConn) error {
+	var optionErr error
+	err := conn.Control(func(fd uintptr) {
+		optionErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+	})
+	return errors.Join(err, optionErr)
 }
 
 // addHost creates a network namespace and attaches it to the bridge.

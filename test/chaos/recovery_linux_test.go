@@ -25,7 +25,7 @@ const (
 	// scaledContainer gives a node of 100m the Helm chart's ratio of --memory to cores, so that the backlog of an outage weighs as much.
 	scaledContainer = 384 * mib
 
-	// steadyCarts is large, so that the adds hardly lengthen a cart, which would lower the capacity during the run.
+	// steadyCarts is large, because the adds lengthen the carts, which lowers the capacity during the run.
 	steadyCarts     = 3000
 	steadyCartLines = 10
 
@@ -85,7 +85,8 @@ func TestRecovery(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			n := nemesis{name: s.name, memoryLimit: s.container, localStores: s.localStores, limitsCPU: true}
 			r := recoveryRun{cluster: newCluster(t, p, n, seed, *chaosRecovery), cartload: cartload, filler: harness.NewFiller(t)}
-			r.filler.DescribesLines = true
+			// Browsers give up no write, so with descriptions their carts would outgrow --memory, and the capacity would collapse.
+			r.filler.DescribesLines = !s.retries.Browsers
 			r.run(s)
 		})
 	}
@@ -173,7 +174,7 @@ func (r *recoveryRun) prepare(ctx context.Context, retries harness.RetryRule) er
 	if err := r.filler.Prepare(ctx, r.apis(), steadyCarts/2, steadyCartLines); err != nil {
 		return err
 	}
-	r.load = r.filler.NewSteadyLoad(r.apis(), retries)
+	r.load = r.filler.NewSteadyLoad(r.apis(), r.network.addDialers(), retries)
 
 	for _, node := range r.apis() {
 		if err := r.filler.Audit(ctx, []string{node}); err != nil { // so that no later request waits for a load

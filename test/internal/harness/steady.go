@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -56,9 +57,9 @@ type steadyWrite struct {
 	outcome Outcome       // empty while the write is in progress
 }
 
-// NewSteadyLoad returns a load that has not started. The filler must be prepared.
-func (f *Filler) NewSteadyLoad(nodes []string, rule RetryRule) *SteadyLoad {
-	balancer := newRandomBalancer(f, nodes)
+// NewSteadyLoad returns a load that has not started. The filler must be prepared. Each connection uses one of the dialers.
+func (f *Filler) NewSteadyLoad(nodes []string, dialers []*net.Dialer, rule RetryRule) *SteadyLoad {
+	balancer := newRandomBalancer(f, nodes, dialers)
 	l := &SteadyLoad{
 		filler:       f,
 		balancer:     balancer,

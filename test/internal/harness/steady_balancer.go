@@ -25,6 +25,7 @@ const (
 type randomBalancer struct {
 	filler    *Filler
 	upstreams []upstream
+	dialers   []*net.Dialer
 	places    *semaphore.Weighted
 }
 
@@ -33,8 +34,8 @@ type upstream struct {
 	idle    chan net.Conn
 }
 
-func newRandomBalancer(f *Filler, nodes []string) *randomBalancer {
-	b := &randomBalancer{filler: f, places: semaphore.NewWeighted(balancerRequests)}
+func newRandomBalancer(f *Filler, nodes []string, dialers []*net.Dialer) *randomBalancer {
+	b := &randomBalancer{filler: f, dialers: dialers, places: semaphore.NewWeighted(balancerRequests)}
 	for _, node := range nodes {
 		b.upstreams = append(b.upstreams, upstream{strings.TrimPrefix(node, "http://"), make(chan net.Conn, balancerIdleConnections)})
 	}
@@ -49,7 +50,8 @@ func (b *randomBalancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer b.places.Release(1)
 
 	u := b.upstreams[b.filler.intN(len(b.upstreams))]
-	conn, err := u.take(r.Context())
+	dialer := b.dialers[b.filler.intN(len(b.dialers))]
+	conn, err := u.take(r.Context(), dialer)
 	if err != nil {
 		return nil, err
 	}
@@ -88,14 +90,13 @@ func exchangeOn(conn net.Conn, r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-func (u upstream) take(ctx context.Context) (net.Conn, error) {
+func (u upstream) take(ctx context.Context, dialer *net.Dialer) (net.Conn, error) {
 	select {
 	case conn := <-u.idle:
 		return conn, nil
 	default:
 	}
 
-	dialer := net.Dialer{KeepAlive: -1}
 	return dialer.DialContext(ctx, "tcp", u.address)
 }
 
