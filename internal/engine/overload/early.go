@@ -5,11 +5,11 @@ import "time"
 const (
 	// shortQueue is the length to which early refusals cut the queue. It exceeds minQueue, so that the backlog stays present.
 	shortQueue = 2 * minQueue
-	// minEarlyDelay is the shortest maximum delay with early refusals. A client returns up to a second sooner from one than from a
-	// full queue, which would add too many attempts with a shorter delay.
+	// minEarlyDelay is the shortest maximum delay with early refusals. A client returns up to a second sooner from one than after
+	// waiting for the whole delay, which would add too many attempts with a shorter delay.
 	minEarlyDelay = 3 * time.Second
-	// minGrowth is the factor by which the queue must have grown while failures are frequent. That of a crowd grows with its
-	// retries. That of a job does not, and its clients would only come back sooner for being refused early.
+	// minGrowth is the factor by which the queue must have grown since failures became frequent. A crowd's retries lengthen the
+	// queue. A job of a fixed size does not, and early refusals would only bring its clients back sooner.
 	minGrowth = 1.3
 	// Early refusals end once most requests have been served for settlingPeriod, in which the refused clients have returned. At
 	// the latest, they end earlyPeriod after the last frequent failures. That covers a crowd's retries and the recovery.
@@ -28,7 +28,7 @@ const (
 	earlyBurst = 2 * time.Second
 )
 
-// A client that is refused early normally waits for the rest of the maximum delay, so it returns about as late as from a full queue.
+// A client that is refused early normally waits for the rest of the maximum delay, so it returns about as late as if it were overdue.
 // A longer wait can exceed its patience, although another node would serve it. That is accepted only at a saturated node,
 // which is close to leaving its connections unread until their clients time out.
 const (
@@ -124,10 +124,8 @@ func (e *earlyRefusals) observe(s sample, length int, gap, maxDelay time.Duratio
 func (e *earlyRefusals) closeWindow(now time.Time, maxDelay time.Duration) {
 	w := e.window
 
-	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
-	// Impatient requests do not count, because they would return after a second.
-	failures := w.overduePatient + w.connections.overLimit
-	frequent := w.overduePatient > 0 && failures >= w.admitted
+	failures := w.failures()
+	frequent := failures > 0 && failures >= w.admitted
 	hasNewConnections := earlyPerConnection*w.connections.all >= w.refusals()
 
 	switch {
@@ -176,6 +174,17 @@ func (e *earlyRefusals) isOver(now time.Time) bool {
 		return e.window.overdue == 0
 	}
 	return now.Sub(e.neededAt) >= settlingPeriod || now.Sub(e.raisedAt) >= earlyPeriod
+}
+
+// failures estimates the failed attempts of patient clients. Other clients would return a second after an early refusal.
+func (w window) failures() int64 {
+	if w.overdue == 0 {
+		return 0
+	}
+
+	// A node without free connections cannot queue all of its clients, so only some of those that fail are overdue.
+	all := w.overdue + w.connections.overLimit
+	return all * w.overduePatient / w.overdue
 }
 
 func (w window) refusals() int64 { return w.overdue + w.early }

@@ -150,6 +150,7 @@ func TestJobThatReconnectsIsNotRefusedEarly(t *testing.T) {
 	}
 }
 
+// It stops growing before its queue is minGrowth times as long as when failures became frequent.
 func TestJobThatRampsUpIsNotRefusedEarly(t *testing.T) {
 	s := newSmallServer(MaxDelay)
 	s.reconnects = true
@@ -193,12 +194,16 @@ func TestCrowdThatCannotGrowIsRefusedEarlyOnlyAtASaturatedNode(t *testing.T) {
 }
 
 func TestCrowdThatFillsTheQueueIsRefusedEarly(t *testing.T) {
-	const capacity = 2000 // its requests of 5 s are half of maxWaiting
+	const capacity = 2000 // at twice this load, the requests of 5 s fill the queue
 
 	s := newSmallServer(MaxDelay)
 	s.cost = time.Second / capacity
 	s.refusalCost = s.cost * 2 / 5
 	s.run(1.9, 40*time.Second)
+	if s.refusedEarly > 0 {
+		t.Fatalf("%d requests were refused early while the queue had room", s.refusedEarly)
+	}
+
 	s.run(2.1, 20*time.Second)
 	if s.refusedEarly == 0 {
 		t.Errorf("no request was refused early, with %d in the queue", len(s.waiters))
@@ -211,7 +216,11 @@ func TestImpatientClientsCauseNoEarlyRefusals(t *testing.T) {
 	s.runUntilOverdue()
 	for range 60 {
 		s.connections.overLimit += smallCapacity
-		s.run(3, time.Second)
+		s.run(3, 990*time.Millisecond)
+
+		s.impatient = false // a few shoppers
+		s.run(3, 10*time.Millisecond)
+		s.impatient = true
 	}
 
 	if s.refused == 0 || s.early.rate > 0 {
