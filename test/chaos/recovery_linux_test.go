@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -29,6 +30,9 @@ const (
 	steadyCarts     = 3000
 	steadyCartLines = 10
 
+	// These are the steady load's shares of the capacity.
+	usualLoad, lightLoad = 0.5, 0.25
+
 	crowdConnections = 20 // for each millicore of a node
 	crowdFactor      = 4  // the crowd's rate, in multiples of the capacity
 	// surgeFactor is the rate of a crowd of the steady shoppers, who retry, in multiples of the capacity.
@@ -52,6 +56,9 @@ type recoveryScenario struct {
 	container   int64 // the memory limit, from which the nodes choose their settings
 	localStores bool
 	retries     harness.RetryRule
+	share       float64 // of the capacity that the steady load takes; 0 means usualLoad
+	// reportsOnly marks a load that the manual's guarantee excludes. A late recovery is then no failure, but a lost write is.
+	reportsOnly bool
 	// trigger disturbs the cluster, and returns as soon as the cause is gone.
 	trigger func(*recoveryRun, context.Context) error
 }
@@ -62,7 +69,8 @@ var recoveryScenarios = []recoveryScenario{
 	{name: "surge-patient", container: largeContainer, retries: harness.RetryRule{Patience: 30 * time.Second}, trigger: (*recoveryRun).surge},
 	{name: "surge-small", container: smallContainer, trigger: (*recoveryRun).surge},
 	{name: "surge-browsers", container: smallContainer, retries: harness.RetryRule{Browsers: true}, trigger: (*recoveryRun).surge},
-	{name: "outage", container: scaledContainer, trigger: (*recoveryRun).fillDuringOutage},
+	{name: "outage", container: scaledContainer, reportsOnly: true, trigger: (*recoveryRun).fillDuringOutage},
+	{name: "outage-light", container: scaledContainer, share: lightLoad, trigger: (*recoveryRun).fillDuringOutage},
 	{name: "starved", container: largeContainer, trigger: (*recoveryRun).starveOneNode},
 	{name: "restart", container: largeContainer, trigger: (*recoveryRun).restartTogether},
 }
@@ -99,6 +107,7 @@ type recoveryRun struct {
 	filler   *harness.Filler
 	load     *harness.SteadyLoad
 	capacity float64 // in requests per second
+	rate     float64 // of the steady load
 	control  harness.WriteSummary
 
 	// These describe the timed stages.
@@ -110,7 +119,8 @@ func (r *recoveryRun) run(s recoveryScenario) {
 	r.stage("prepare the carts", func(ctx context.Context) error { return r.prepare(ctx, s.retries) })
 	r.stage("measure the capacity", r.measureCapacity)
 
-	r.load.SetRate(r.capacity / 2)
+	r.rate = r.capacity * cmp.Or(s.share, usualLoad)
+	r.load.SetRate(r.rate)
 	r.timedStage("control", r.checkControl)
 	r.stage("trigger", func(ctx context.Context) error { return s.trigger(r, ctx) })
 	r.timedStage("recover", r.awaitServed)
@@ -120,7 +130,7 @@ func (r *recoveryRun) run(s recoveryScenario) {
 	r.stage("stop the shoppers", r.load.Stop)
 	r.stage("save the carts", r.awaitAllSaved)
 	r.stage("audit the carts", func(ctx context.Context) error { return r.filler.Audit(ctx, r.apis()) })
-	r.judge()
+	r.judge(s)
 }
 
 // timedStage is like stage, for a part whose result depends on the machine. A failure skips the remaining such parts,
@@ -151,13 +161,17 @@ func (r *recoveryRun) takeLateness() time.Duration {
 }
 
 // judge reports the failures of the timed stages, unless the test's own process was too slow to play its part.
-func (r *recoveryRun) judge() {
+func (r *recoveryRun) judge(s recoveryScenario) {
 	if r.lateness > maxLateness {
 		r.t.Skipf("no verdict: the clients were starved for %s; no acknowledged write was lost; other findings: %q", seconds(r.lateness), r.failures)
 	}
 
 	r.t.Logf("the clients were at most %s late", seconds(r.lateness))
 	for _, failure := range r.failures {
+		if s.reportsOnly {
+			r.t.Logf("outside the guarantee: %s", failure)
+			continue
+		}
 		r.t.Error(failure)
 	}
 }
@@ -200,7 +214,7 @@ func (r *recoveryRun) checkControl(ctx context.Context) error {
 	r.control = r.load.Writes(ctx, time.Now().Add(windowStep), window)
 	r.t.Logf("the control's writes: %v, with a p90 of %s", r.control.Outcomes, seconds(r.control.P90))
 	if r.control.Served() < minServedInControl {
-		return fmt.Errorf("the nodes do not serve half of their capacity: %v", r.control.Outcomes)
+		return fmt.Errorf("the nodes do not serve the steady load: %v", r.control.Outcomes)
 	}
 	return nil
 }
@@ -272,7 +286,7 @@ func (r *recoveryRun) surge(ctx context.Context) error {
 	began := time.Now()
 	r.load.SetRate(surgeFactor * r.capacity)
 	r.sleep(r.duration * 2 / 3)
-	r.load.SetRate(r.capacity / 2)
+	r.load.SetRate(r.rate)
 
 	r.checkOverloaded(ctx, began)
 	return nil
