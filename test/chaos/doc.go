@@ -84,8 +84,8 @@
 //     until the backlog is saved, and for 10 s more. The p90 is only reported.
 //   - Every cart has each acknowledged line exactly once.
 //
-// The guarantee covers an outage that fills the memory only up to a quarter of the capacity. At half of it, the scenario reports
-// the shares that were served, and judges the rest.
+// The guarantee covers an outage that fills the memory only up to a quarter of the capacity. At half of it, the second point is
+// only reported.
 //
 // If the shoppers or a limit waited more than a second for the test's own process, the scenario is skipped after the audit.
 //

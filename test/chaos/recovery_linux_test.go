@@ -122,15 +122,21 @@ func (r *recoveryRun) run(s recoveryScenario) {
 	r.rate = r.capacity * cmp.Or(s.share, usualLoad)
 	r.load.SetRate(r.rate)
 	r.timedStage("control", r.checkControl)
+	hasPassedControl := len(r.failures) == 0
+
 	r.stage("trigger", func(ctx context.Context) error { return s.trigger(r, ctx) })
 	r.timedStage("recover", r.awaitServed)
 	r.timedStage("save the backlog", r.awaitBacklogSaved)
+	if s.reportsOnly && hasPassedControl {
+		r.t.Logf("findings outside the guarantee: %q", r.failures)
+		r.failures = nil
+	}
 
 	r.limitAll(unlimited)
 	r.stage("stop the shoppers", r.load.Stop)
 	r.stage("save the carts", r.awaitAllSaved)
 	r.stage("audit the carts", func(ctx context.Context) error { return r.filler.Audit(ctx, r.apis()) })
-	r.judge(s)
+	r.judge()
 }
 
 // timedStage is like stage, for a part whose result depends on the machine. A failure skips the remaining such parts,
@@ -161,17 +167,13 @@ func (r *recoveryRun) takeLateness() time.Duration {
 }
 
 // judge reports the failures of the timed stages, unless the test's own process was too slow to play its part.
-func (r *recoveryRun) judge(s recoveryScenario) {
+func (r *recoveryRun) judge() {
 	if r.lateness > maxLateness {
 		r.t.Skipf("no verdict: the clients were starved for %s; no acknowledged write was lost; other findings: %q", seconds(r.lateness), r.failures)
 	}
 
 	r.t.Logf("the clients were at most %s late", seconds(r.lateness))
 	for _, failure := range r.failures {
-		if s.reportsOnly {
-			r.t.Logf("outside the guarantee: %s", failure)
-			continue
-		}
 		r.t.Error(failure)
 	}
 }
