@@ -77,7 +77,7 @@
 // TestRecovery gives each node a CPU limit, by stopping it once it has used its share of 100 ms. The nodes choose their own
 // settings for the size of their containers. The test measures their capacity, and then sends half of it as a
 // [cartd/test/internal/harness.SteadyLoad], which never slows down. A trigger disturbs the cluster for a while. A crowd is
-// cartload, which does not retry. A surge is more of the steady shoppers, who do.
+// cartload, which does not retry. A surge is more of the steady shoppers, who do. It grows until it delays their writes.
 //
 //   - Before the trigger, 99% of the writes are served. This is the control.
 //   - Within a minute after the trigger, a period of 10 s begins in which 95% of the writes are served. That share then holds

@@ -36,7 +36,13 @@ const (
 	crowdConnections = 20 // for each millicore of a node
 	crowdFactor      = 4  // the crowd's rate, in multiples of the capacity
 	// surgeFactor is the rate of a crowd of the steady shoppers, who retry, in multiples of the capacity.
-	surgeFactor = 1.5
+	// Nodes with a backlog work in larger batches, and may serve that rate. It then grows after each step, a few times at most.
+	surgeFactor     = 1.5
+	surgeGrowth     = 1.15
+	surgeStep       = 5 * time.Second
+	maxSurgeGrowths = 4
+	// overloadedP90 is the writes' p90 from which the nodes count as overloaded.
+	overloadedP90 = time.Second
 
 	// A share of the writes is measured over a window, which is longer than the interval between two saves of a cart.
 	window     = 10 * time.Second
@@ -285,9 +291,21 @@ func (r *recoveryRun) sendCrowd(ctx context.Context) error {
 
 // surge raises the rate of the steady shoppers. Unlike cartload, they keep retrying after the crowd has gone.
 func (r *recoveryRun) surge(ctx context.Context) error {
-	began := time.Now()
-	r.load.SetRate(surgeFactor * r.capacity)
-	r.sleep(r.duration * 2 / 3)
+	rate := surgeFactor * r.capacity
+	var began time.Time // of the final rate
+	for range 1 + maxSurgeGrowths {
+		began = time.Now()
+		r.load.SetRate(rate)
+		r.t.Logf("the surge sends %.0f requests a second", rate)
+
+		r.sleep(surgeStep)
+		if r.writesSince(ctx, began).P90 >= overloadedP90 {
+			break
+		}
+		rate *= surgeGrowth
+	}
+
+	r.sleep(time.Until(began.Add(r.duration * 2 / 3)))
 	r.load.SetRate(r.rate)
 
 	r.checkOverloaded(ctx, began)
@@ -296,7 +314,7 @@ func (r *recoveryRun) surge(ctx context.Context) error {
 
 // checkOverloaded checks that a crowd has delayed the writes.
 func (r *recoveryRun) checkOverloaded(ctx context.Context, since time.Time) {
-	if writes := r.writesSince(ctx, since); writes.P90 < time.Second {
+	if writes := r.writesSince(ctx, since); writes.P90 < overloadedP90 {
 		r.failures = append(r.failures, fmt.Sprintf("the crowd did not overload the nodes: the p90 was %s", seconds(writes.P90)))
 		r.lateness = max(r.lateness, r.takeLateness())
 	}
