@@ -27,7 +27,9 @@ const (
 	scaledContainer = 384 * mib
 
 	// steadyCarts is large, because the adds lengthen the carts, which lowers the capacity during the run.
-	steadyCarts     = 3000
+	steadyCarts = 3000
+	// longRunCarts is for the longest trigger. On a fast machine, fewer carts would halve the capacity before the recovery is judged.
+	longRunCarts    = 9000
 	steadyCartLines = 10
 
 	// These are the steady load's shares of the capacity.
@@ -62,6 +64,7 @@ type recoveryScenario struct {
 	container   int64 // the memory limit, from which the nodes choose their settings
 	localStores bool
 	retries     harness.RetryRule
+	carts       int     // 0 means steadyCarts
 	share       float64 // of the capacity that the steady load takes; 0 means usualLoad
 	// reportsOnly marks a load that the manual's guarantee excludes. A late recovery is then no failure, but a lost write is.
 	reportsOnly bool
@@ -77,7 +80,7 @@ var recoveryScenarios = []recoveryScenario{
 	{name: "surge-browsers", container: smallContainer, retries: harness.RetryRule{Browsers: true}, trigger: (*recoveryRun).surge},
 	{name: "outage", container: scaledContainer, reportsOnly: true, trigger: (*recoveryRun).fillDuringOutage},
 	{name: "outage-light", container: scaledContainer, share: lightLoad, trigger: (*recoveryRun).fillDuringOutage},
-	{name: "starved", container: largeContainer, trigger: (*recoveryRun).starveOneNode},
+	{name: "starved", container: largeContainer, carts: longRunCarts, trigger: (*recoveryRun).starveOneNode},
 	{name: "restart", container: largeContainer, trigger: (*recoveryRun).restartTogether},
 }
 
@@ -122,7 +125,7 @@ type recoveryRun struct {
 }
 
 func (r *recoveryRun) run(s recoveryScenario) {
-	r.stage("prepare the carts", func(ctx context.Context) error { return r.prepare(ctx, s.retries) })
+	r.stage("prepare the carts", func(ctx context.Context) error { return r.prepare(ctx, s) })
 	r.stage("measure the capacity", r.measureCapacity)
 
 	r.rate = r.capacity * cmp.Or(s.share, usualLoad)
@@ -192,11 +195,12 @@ func (r *recoveryRun) limitAll(millicores int64) {
 	}
 }
 
-func (r *recoveryRun) prepare(ctx context.Context, retries harness.RetryRule) error {
-	if err := r.filler.Prepare(ctx, r.apis(), steadyCarts/2, steadyCartLines); err != nil {
+func (r *recoveryRun) prepare(ctx context.Context, s recoveryScenario) error {
+	carts := cmp.Or(s.carts, steadyCarts)
+	if err := r.filler.Prepare(ctx, r.apis(), carts/2, steadyCartLines); err != nil {
 		return err
 	}
-	r.load = r.filler.NewSteadyLoad(r.apis(), r.network.addDialers(), retries)
+	r.load = r.filler.NewSteadyLoad(r.apis(), r.network.addDialers(), s.retries)
 
 	for _, node := range r.apis() {
 		if err := r.filler.Audit(ctx, []string{node}); err != nil { // so that no later request waits for a load
