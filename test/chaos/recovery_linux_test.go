@@ -316,11 +316,14 @@ func (r *recoveryRun) surge(ctx context.Context) error {
 	return nil
 }
 
-// checkOverloaded checks that a crowd has delayed the writes.
+// checkOverloaded checks that a crowd has delayed the writes by more than a stall of the test's own process can explain.
 func (r *recoveryRun) checkOverloaded(ctx context.Context, since time.Time) {
-	if writes := r.writesSince(ctx, since); writes.P90 < overloadedP90 {
+	writes := r.writesSince(ctx, since)
+	lateness := r.takeLateness()
+
+	if writes.P90-lateness < overloadedP90 {
 		r.failures = append(r.failures, fmt.Sprintf("the crowd did not overload the nodes: the p90 was %s", seconds(writes.P90)))
-		r.lateness = max(r.lateness, r.takeLateness())
+		r.lateness = max(r.lateness, lateness)
 	}
 }
 
