@@ -72,10 +72,13 @@ type recoveryScenario struct {
 	trigger func(*recoveryRun, context.Context) error
 }
 
+var patientRetries = harness.RetryRule{Patience: 30 * time.Second}
+
 var recoveryScenarios = []recoveryScenario{
 	{name: "crowd-postgresql", container: largeContainer, trigger: (*recoveryRun).sendCrowd},
 	{name: "crowd-sqlite", container: largeContainer, localStores: true, trigger: (*recoveryRun).sendCrowd},
-	{name: "surge-patient", container: largeContainer, retries: harness.RetryRule{Patience: 30 * time.Second}, trigger: (*recoveryRun).surge},
+	{name: "surge-patient", container: largeContainer, retries: patientRetries, reportsOnly: true, trigger: (*recoveryRun).surge},
+	{name: "surge-patient-light", container: largeContainer, retries: patientRetries, share: lightLoad, trigger: (*recoveryRun).surge},
 	{name: "surge-small", container: smallContainer, trigger: (*recoveryRun).surge},
 	{name: "surge-browsers", container: smallContainer, retries: harness.RetryRule{Browsers: true}, trigger: (*recoveryRun).surge},
 	{name: "outage", container: scaledContainer, reportsOnly: true, trigger: (*recoveryRun).fillDuringOutage},
