@@ -2,14 +2,17 @@ package cart
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartd/cart/internal/sched"
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // withStoredCart runs test on an owner whose local store has the first state of a cart that is not in memory.
@@ -138,6 +141,59 @@ func TestSpilledChangeJoinsCartThatLoadsMeanwhile(t *testing.T) {
 		synctest.Wait()
 		x.client(t, s).want("B=2")
 	})
+}
+
+// An old spill file can have the last change of a cart that was purged in the meantime.
+func TestPartOfAPurgedCartIsNoDamage(t *testing.T) {
+	const purgedAfter = rules.TimeToLive + rules.TimeToPurge
+	for name, storePart := range map[string]func(*fakeStore, peerCart){
+		"a delta that needs a base": func(db *fakeStore, x peerCart) {
+			db.hookLoad(func(context.Context, rules.ID) error { return source.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
+		},
+		"a state without its first event": func(db *fakeStore, x peerCart) {
+			part := *x.states[1]
+			part.Lifetime.Created = 0
+			db.put(x.id, &part)
+		},
+	} {
+		for age, want := range map[time.Duration]rules.Reason{purgedAfter - time.Hour: rules.Unavailable, purgedAfter + time.Hour: rules.NotFound} {
+			t.Run(fmt.Sprint(name, " after ", age), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					db, peers, x := newFakeStore(), newFakeReplicator(), newPeerCart(t, time.Now().Add(-age), 1)
+					storePart(db, x)
+					s := start(t, sharedOptions(db, peers))
+					x.client(t, s).wantError(want, addN("A", 1))
+
+					testutil.Sleep((maxFailedSearches + 1) * searchTicks * tick)
+					if damaged := s.Stats().Incomplete; want == rules.NotFound && damaged > 0 {
+						t.Error("the cart counts as damaged")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestOldPartDoesNotHideALiveCart(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, isPeerSilent := range map[string]bool{"a peer does not respond": true, "the node has a later change": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db, peers, x := newFakeStore(), newFakeReplicator(), newPeerCart(t, time.Now().Add(-40*day), 1)
+				db.hookLoad(func(context.Context, rules.ID) error { return source.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
+				peers.fetch = func(rules.ID) ([][]byte, bool) { return nil, !isPeerSilent }
+				s := start(t, sharedOptions(db, peers))
+				synctest.Wait()
+
+				if !isPeerSilent {
+					_, missed := author{t, 7, time.Now().Add(-20 * day)}.step(x.states[1], addN("B", 1))
+					latest, _ := author{t, 7, time.Now()}.step(missed, addN("B", 1))
+					s.Deliver(1, x.id, payload(latest))
+				}
+				x.client(t, s).wantError(rules.Unavailable, addN("A", 1))
+			})
+		})
+	}
 }
 
 // Unlike a peer, a spill file cannot be asked for the whole cart.

@@ -312,6 +312,8 @@ func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, scope sour
 	switch absent := errors.Is(err, rules.ErrNotFound); {
 	case storeFailed && f.absent:
 		return &rules.Error{Reason: rules.Unavailable, Detail: cannotLoad, Err: fmt.Errorf("%w; %w", err, errAbsentElsewhere)}
+	case allResponded && t.isPurgedPart(id, f):
+		return rules.ErrNotFound
 	case absent && !allResponded:
 		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart gave no definite response; retry"}
 		storeWouldHaveIt := t.Mode.SharesStore() || t.shard(id).owns(id)
@@ -340,6 +342,20 @@ func (t *Table) loadError(ctx context.Context, id rules.ID, f *found, scope sour
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the stored cart is damaged and must be restored from a backup", Err: err}
 	}
 	return &rules.Error{Reason: rules.Unavailable, Detail: cannotLoad, Err: err}
+}
+
+// isPurgedPart reports whether the store has only a part of a cart, and that part is due for the purge. An old spill file leaves such
+// a part of a cart that was purged in the meantime. It is no damage, and must not keep a customer from starting the next cart.
+func (t *Table) isPurgedPart(id rules.ID, f *found) bool {
+	if t.Store.Emptied() || t.shard(id).hasFragments(id) { // the cart may have later changes
+		return false
+	}
+
+	part := f.partial
+	if incomplete, ok := errors.AsType[source.IncompleteError](f.err); ok {
+		part = &crdt.State{Lifetime: incomplete.Lifetime}
+	}
+	return part != nil && t.Clock.Moment().Purged(part)
 }
 
 const cannotLoad = "cannot load the cart from the store; retry"

@@ -138,6 +138,14 @@ func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	return state, err
 }
 
+// IncompleteError is a [store.ErrIncomplete] that says when the stored deltas expire.
+type IncompleteError struct {
+	Lifetime crdt.Lifetime // the latest times among the deltas; Expires is 0 if one of them is never purged
+}
+
+func (IncompleteError) Error() string { return store.ErrIncomplete.Error() }
+func (IncompleteError) Unwrap() error { return store.ErrIncomplete }
+
 // IsReadFailure reports whether an error from Load means that the read itself failed. Errors for a missing, damaged or newer
 // cart are definite results.
 func IsReadFailure(err error) bool {
