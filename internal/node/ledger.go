@@ -95,6 +95,10 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	if n.config.usesDataDir() {
 		o.RetainDir = n.config.DataDir
 	}
+	o.CustomerKey = n.config.Customers.Key
+	if o.CustomerKey == nil { // saved sales are reinserted before the node has compared its key with the database's
+		o.CustomerKey, _ = n.config.readOwnKey() // a standalone node logs the error when it loads its key
+	}
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/checkout/internal/salesfile"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
 	"cartd/internal/testutil/holdtest"
 )
@@ -82,6 +83,30 @@ func TestSavedSales(t *testing.T) {
 		n.WantAnonymous(before)
 		n.WantAnonymous(meanwhile)
 		n.Equal("the erased customer's unsold checkout", n.Get(cancelled), checkout.Row{})
+	})
+
+	scenario("marker", func(t *testing.T, url string) {
+		key := &rules.CustomerKey{1}
+		offerOf := func(customer string, generation int) ledgertest.Offer {
+			return ledgertest.NewOffer(customer, checkout.Turn{Cart: key.CartID(customer, "EUR", generation)}, ledgertest.NewID())
+		}
+		erased, returned := offerOf("eve", 1), offerOf("bob", 1)
+		var want checkout.Row
+		opts := runAndStop(t, url, func(n node) {
+			n.Buy(erased)
+			want = n.Get(n.Buy(returned))
+		})
+		execute(t, url, truncateAll)
+
+		// The erasures find no cart, and so leave only markers.
+		peer := open(t, url, Options{})
+		peer.Erase("eve", key.MarkerID("eve", 0), key.MarkerID("eve", 1))
+		peer.Erase("bob", key.MarkerID("bob", 0))
+
+		opts.CustomerKey = key
+		n := open(t, url, opts)
+		n.WantAnonymous(erased)
+		n.Equal("a sale after an erasure", n.Get(returned), want)
 	})
 
 	scenario("options", func(t *testing.T, url string) {

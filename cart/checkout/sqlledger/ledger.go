@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
 	"cartd/internal/engine/privacy"
 	"cartd/internal/engine/watch"
@@ -22,6 +23,8 @@ type Options struct {
 	Webhooks bool
 	// Audited makes the ledger return [checkout.ErrIncomplete] for unknown checkouts until [Ledger.Expect] is called.
 	Audited bool
+	// CustomerKey, if not nil, lets the ledger recognize a lost checkout of a customer who was erased before its reinsertion.
+	CustomerKey *rules.CustomerKey
 }
 
 // Ledger implements [checkout.Ledger], which documents the guarantees of its methods. It is safe for concurrent use.
@@ -29,6 +32,7 @@ type Ledger struct {
 	db        Database
 	webhooks  bool
 	audited   bool
+	key       *rules.CustomerKey // may be nil
 	retained  *Retained
 	expected  expectation
 	senders   senderWatch
@@ -48,7 +52,7 @@ var (
 // New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations, payment
 // attempts and erasures to it.
 func New(db Database, opts Options, retained *Retained) *Ledger {
-	l := &Ledger{db: db, webhooks: opts.Webhooks, audited: opts.Audited, retained: cmp.Or(retained, new(Retained))}
+	l := &Ledger{db: db, webhooks: opts.Webhooks, audited: opts.Audited, key: opts.CustomerKey, retained: cmp.Or(retained, new(Retained))}
 	l.expected.pending = opts.Audited
 	l.retained.owner.Store(l)
 	return l

@@ -3,6 +3,7 @@ package sqlledger
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -276,11 +277,18 @@ func (r *Retained) reinsert(ctx context.Context, l *Ledger, decisions []decision
 	if err := l.checkWitness(ctx, f); err != nil {
 		return err
 	}
-	for page := range slices.Chunk(erased, pageSize) {
-		if err := l.Erase(ctx, "", page, time.Now()); err != nil {
-			return err
-		}
+
+	if err := l.eraseCarts(ctx, erased); err != nil {
+		return err
 	}
+	marked, err := l.cartsOfErasedCustomers(ctx, lost) // the markers may be among those erasures
+	if err != nil {
+		return err
+	}
+	if err := l.eraseCarts(ctx, marked); err != nil {
+		return err
+	}
+
 	j := join{into: l, recent: true}
 	defer r.report(&j.Joined)
 	// All followers retain nearly the same changes. They share the work by using random orders and skipping rows that
@@ -292,6 +300,56 @@ func (r *Retained) reinsert(ctx context.Context, l *Ledger, decisions []decision
 		}
 	}
 	return nil
+}
+
+func (l *Ledger) eraseCarts(ctx context.Context, carts []rules.ID) error {
+	for page := range slices.Chunk(carts, pageSize) {
+		if err := l.Erase(ctx, "", page, time.Now()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cartsOfErasedCustomers returns the carts of the lost checkouts whose customers have an erasure marker. If a cart was lost too, or
+// purged, the erasure did not find it, and left only that marker.
+func (l *Ledger) cartsOfErasedCustomers(ctx context.Context, lost []decision) (carts []rules.ID, _ error) {
+	byMarker := make(map[rules.ID][]rules.ID)
+	for _, d := range lost {
+		if marker, ok := l.markerOf(d.row); ok {
+			byMarker[marker] = append(byMarker[marker], d.row.Cart)
+		}
+	}
+
+	for markers := range slices.Chunk(slices.Collect(maps.Keys(byMarker)), pageSize) {
+		rows, err := l.run(ctx, Args{"carts": list(markers)}, erasedAmong)
+		if err != nil {
+			return nil, err
+		}
+		for _, marker := range asIDs[rules.ID](rows) {
+			carts = append(carts, byMarker[marker]...)
+		}
+	}
+	return carts, nil
+}
+
+// markerOf returns the id of the marker that would erase a checkout's cart, and false if that is no customer's cart.
+func (l *Ledger) markerOf(row checkout.Row) (rules.ID, bool) {
+	if l.key == nil || row.Customer == "" {
+		return rules.ID{}, false
+	}
+	c, err := row.Checkout()
+	if err != nil { // the join reports it
+		return rules.ID{}, false
+	}
+
+	const generations = 20 // far below rules.MaxErasures, so that rows that match none cannot stall a failover
+	for generation := range generations {
+		if l.key.CartID(row.Customer, c.Currency, generation) == row.Cart {
+			return l.key.MarkerID(row.Customer, generation), true
+		}
+	}
+	return rules.ID{}, false
 }
 
 func (j *join) addMissing(ctx context.Context, decisions []decision) error {
