@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -23,8 +24,9 @@ import (
 
 // workerPool describes a back end whose workers share one queue.
 type workerPool struct {
-	workers  int64
-	callTime time.Duration
+	workers   int64
+	callTime  time.Duration
+	quoteTime time.Duration // 0 means callTime
 
 	// If set, these medians replace callTime, and the times vary around them.
 	slowsTo   time.Duration // for quotes; they slow down from the 10th to the 20th second after the first quote
@@ -33,6 +35,7 @@ type workerPool struct {
 
 var (
 	smallPool      = workerPool{workers: 4, callTime: 200 * time.Millisecond}
+	slowQuotesPool = workerPool{workers: 4, callTime: 200 * time.Millisecond, quoteTime: 400 * time.Millisecond}
 	slowPool       = workerPool{workers: 100, callTime: 1200 * time.Millisecond}
 	slowingPool    = workerPool{workers: 100, callTime: 100 * time.Millisecond, slowsTo: 1300 * time.Millisecond}
 	slowOrdersPool = workerPool{workers: 100, callTime: 100 * time.Millisecond, orderTime: 5 * time.Second}
@@ -103,7 +106,7 @@ func (e *backEnd) quote(context.Context, shop.QuoteRequest) (shop.QuoteResponse,
 func (e *backEnd) quoteTime() time.Duration {
 	p := e.pool
 	if p.slowsTo == 0 {
-		return p.callTime
+		return cmp.Or(p.quoteTime, p.callTime)
 	}
 
 	done := min(1, max(0, time.Since(e.firstQuote()).Seconds()-10)/10)

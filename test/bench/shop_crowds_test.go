@@ -23,6 +23,7 @@ import (
 const (
 	sizesScenario    = "crowds"
 	receiverScenario = "receiver"
+	nodesScenario    = "nodes"
 	usualRate        = 8 // new shoppers per second; they want about twice the calls that smallPool serves
 	buyerShare       = 0.25
 	sitesAtOnce      = 4 // one for each crowd and build; more would compete for two cores
@@ -46,6 +47,12 @@ var (
 	losesNoQuotes = crowdGoals{orderPercent: 95, pageSeconds: 1.5, totalPercent: 100}
 )
 
+// The same crowd meets fewer and more nodes than the back end has workers.
+var (
+	fewNodes  = shopCrowd{nodesScenario, "slow quotes, three nodes", 7, slowQuotesPool, nil, (*shopSite).startThreeNodes, crowdGoals{}}
+	manyNodes = shopCrowd{nodesScenario, "slow quotes, eleven nodes", 7, slowQuotesPool, nil, (*shopSite).startElevenNodes, crowdGoals{}}
+)
+
 var shopCrowds = []shopCrowd{
 	crowdOnOneNode(3, losesNoQuotes),
 	crowdOnOneNode(6, keepsSelling),
@@ -57,7 +64,21 @@ var shopCrowds = []shopCrowd{
 	{"checks", "backlog of payment checks", usualRate, smallPool, (*shopSite).preparePaymentChecks, (*shopSite).startNode, keepsSelling},
 	{"webhooks", "backlog of webhooks", usualRate, smallPool, (*shopSite).prepareWebhooks, (*shopSite).startNode, keepsSelling},
 	{"slowing", "back end with room slows down", 3, slowingPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, totalPercent: 95}},
+	fewNodes,
+	manyNodes,
 	{receiverScenario, "slow receiver with room", 2, slowOrdersPool, nil, (*shopSite).startNode, crowdGoals{orderPercent: 95, webhookSeconds: 5}},
+}
+
+// orderRatios compare the orders of two crowds.
+var orderRatios = []struct {
+	measurement
+	of, base shopCrowd
+}{
+	{
+		measurement{name: fmt.Sprintf("orders at %d/s, against %d/s", 2*usualRate, usualRate), unit: "×", floor: 1},
+		crowdOnOneNode(2*usualRate, crowdGoals{}), crowdOnOneNode(usualRate, crowdGoals{}),
+	},
+	{measurement{name: "orders on eleven nodes, against three", unit: "×", floor: 0.9}, manyNodes, fewNodes},
 }
 
 func crowdOnOneNode(rate int, goals crowdGoals) shopCrowd {
@@ -87,28 +108,28 @@ type crowdRun struct {
 // measureCrowds runs one round of the selected crowds.
 func (res *results) measureCrowds(b *testing.B, builds []build, selected []string) {
 	crowds := slices.DeleteFunc(slices.Clone(shopCrowds), func(c shopCrowd) bool { return !slices.Contains(selected, c.scenario) })
-	type size struct {
+	type visit struct {
 		build build
-		rate  int
+		crowd string
 	}
-	orders := make(map[size]float64)
+	orders := make(map[visit]float64)
 	details := harness.Grid{{"crowd", "build", "quotes", "catalog calls", "payment calls", "webhooks", "failed streams", "shoppers who gave up"}}
 	for group := range slices.Chunk(crowds, sitesAtOnce/len(builds)) {
 		b.Run("crowds", func(b *testing.B) {
 			for _, r := range runCrowds(b, builds, group) {
 				res.recordCrowd(r)
 				details = append(details, r.details())
-				if r.scenario == sizesScenario {
-					orders[size{r.site.build, r.rate}] = float64(len(r.result.Sales))
-				}
+				orders[visit{r.site.build, r.name()}] = float64(len(r.result.Sales))
 			}
 		})
 	}
 	res.details = append(res.details, details)
-	doubled := measurement{name: fmt.Sprintf("orders at %d/s, against %d/s", 2*usualRate, usualRate), unit: "×", floor: 1}
-	for _, of := range builds {
-		if usual := orders[size{of, usualRate}]; usual > 0 {
-			res.recordFor(of, doubled, orders[size{of, 2 * usualRate}]/usual)
+
+	for _, ratio := range orderRatios {
+		for _, of := range builds {
+			if base := orders[visit{of, ratio.base.name()}]; base > 0 {
+				res.recordFor(of, ratio.measurement, orders[visit{of, ratio.of.name()}]/base)
+			}
 		}
 	}
 }

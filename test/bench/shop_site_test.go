@@ -105,10 +105,16 @@ func (s *shopSite) startNodeWithCatalog() {
 	s.startNode()
 }
 
-func (s *shopSite) startThreeNodes() {
+func (s *shopSite) startThreeNodes() { s.startRegion(3) }
+
+func (s *shopSite) startElevenNodes() { s.startRegion(11) }
+
+func (s *shopSite) startRegion(nodes int) {
 	delete(s.settings, "CARTD_DATA_DIR")
-	c := harness.NewCluster(s.tb, 0, pgtest.Start(s.tb).URL, s.flags()...)
-	for range 3 {
+	database := pgtest.Start(s.tb, fmt.Sprint("max_connections=", max(100, 15*nodes+10))) // as docs/postgresql.md requires
+
+	c := harness.NewCluster(s.tb, 0, database.URL, s.flags()...)
+	for range nodes {
 		n := c.LaunchProgram(s.build.program, "127.0.0.1:0")
 		c.Nodes = append(c.Nodes, n)
 		s.nodes = append(s.nodes, n.Process)
