@@ -134,6 +134,7 @@ type Totals struct {
 	Dropped      int64            // times that a client dropped its Cart-Context
 	Sessions     int64            // see Verdict.Sessions
 	Wrong        int64            // see Verdict.Wrong
+	Unaccepted   int64            // the part of Wrong that no node accepted in time
 	Retries      map[string]int64 // attempts with the outcome Refused or Unknown, by Attempt.Problem
 }
 

@@ -60,9 +60,14 @@ func (cl *client) sendWithRetries(q request) (a response, mayHaveApplied bool, e
 }
 
 func (cl *client) reportGiveUp(q request, why string) {
-	if cl.running.Err() == nil {
-		cl.recordViolation(&cl.totals.Wrong, "%s: no node accepted it within %v; last failure: %s", q, cl.options.Patience, why)
+	if cl.running.Err() != nil {
+		return
 	}
+
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	cl.totals.Unaccepted++
+	cl.recordViolationLocked(&cl.totals.Wrong, "%s: no node accepted it within %v; last failure: %s", q, cl.options.Patience, why)
 }
 
 func (q request) String() string {
@@ -322,6 +327,10 @@ func (r *Run) updateTotals(count func(*Totals)) {
 func (r *Run) recordViolation(count *int64, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.recordViolationLocked(count, format, args...)
+}
+
+func (r *Run) recordViolationLocked(count *int64, format string, args ...any) {
 	*count++
 	if len(r.violations) < maxFindings {
 		r.violations = append(r.violations, fmt.Sprintf(format, args...))

@@ -29,6 +29,8 @@ type Verification struct {
 	Converged  float64  `json:"converged_seconds"`
 	Findings   []string `json:"findings"`
 
+	Unaccepted int `json:"unaccepted,omitempty"` // the part of Wrong that no target accepted in time
+
 	MissingUnits int64 `json:"missing_units"` // units of the lost writes
 	ExtraUnits   int64 `json:"extra_units"`   // units of the doubled writes
 
@@ -72,7 +74,8 @@ func (v *Verification) Broken() string {
 		{v.Resurfaced, "removals undone"},
 		{v.Doubled, "writes counted twice"},
 		{v.Sessions, "stale responses"},
-		{v.Wrong, "invalid responses"},
+		{v.Wrong - v.Unaccepted, "invalid responses"},
+		{v.Unaccepted, "requests not accepted"},
 		{v.Diverged, "carts that did not converge"},
 	} {
 		if part.n > 0 {
@@ -114,7 +117,10 @@ func (v *Verification) write(b *bytes.Buffer) {
 	t.Add(v.checkedRow("removals undone", v.Resurfaced, "")...)
 	t.Add(v.checkedRow("counted twice", v.Doubled, units("too many", v.ExtraUnits))...)
 	line("stale responses", int64(v.Sessions), "older than their client's earlier reads or writes")
-	line("invalid responses", int64(v.Wrong), "")
+	line("invalid responses", int64(v.Wrong-v.Unaccepted), "")
+	if v.Unaccepted > 0 {
+		line("requests not accepted", int64(v.Unaccepted), "every attempt within --retry-for failed or got no response")
+	}
 	t.Add(v.divergedRow()...)
 	if len(v.Unreachable) > 0 {
 		line("unreachable targets", int64(len(v.Unreachable)), "the carts were checked only on the targets that responded")

@@ -116,9 +116,14 @@ func (w *Verifier) Position() (done, all int64) {
 // Text summarizes the clients' work so far in one line.
 func (w *Verifier) Text() string {
 	t := w.clients.Totals()
-	return fmt.Sprintf("%s writes acknowledged, %s reads, %s retries, %s invalid or stale responses",
+	text := fmt.Sprintf("%s writes acknowledged, %s reads, %s retries, %s invalid or stale responses",
 		display.Thousands(t.Acknowledged), display.Thousands(t.Reads),
-		display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
+		display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong-t.Unaccepted+t.Sessions))
+
+	if t.Unaccepted > 0 {
+		text += fmt.Sprintf(", %s requests not accepted", display.Thousands(t.Unaccepted))
+	}
+	return text
 }
 
 // Details returns a line about the convergence lag so far, if it is measured.
@@ -150,7 +155,7 @@ func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
 		Acknowledged: t.Acknowledged, ByPeers: t.ByPeers, Unknown: t.Unknown, Reads: t.Reads, Carts: t.Created, Retries: t.Retries,
 		Lost: v.Lost, Resurfaced: v.Resurfaced, Doubled: v.Doubled, Sessions: v.Sessions, Wrong: v.Wrong, Unequal: v.Unequal,
 		Converged: v.Converged.Seconds(), Findings: result.First(v.Findings), AllFindings: len(v.Findings),
-		MissingUnits: v.MissingUnits, ExtraUnits: v.ExtraUnits,
+		Unaccepted: int(t.Unaccepted), MissingUnits: v.MissingUnits, ExtraUnits: v.ExtraUnits,
 		Diverged: v.Diverged, Unchecked: v.Unchecked, Uncompared: v.Uncompared, Unreachable: []result.Unreachable{},
 	}
 	for _, u := range v.Unreachable {
