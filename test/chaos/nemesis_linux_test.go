@@ -19,8 +19,8 @@ type nemesis struct {
 	name    string
 	regions int // 0 means one
 	nodes   int // per region; 0 means regionSize
-	// spare gives the first region an extra node that is not started initially.
-	spare bool
+	// spares is the number of extra nodes in the first region, which are not started initially.
+	spares int
 	// fault injects the fault, and returns after removing it at the end of the cluster's duration.
 	fault func(c *cluster)
 	// minAvailability is how many of 100,000 attempts must succeed at nodes that are running and not isolated. Zero
@@ -88,7 +88,7 @@ var nemeses = []nemesis{
 	{name: "region-killed", regions: 2, fault: killRegion, minAvailability: threeNines, lossWindow: crossWindow},
 	{name: "database-wiped", regions: 2, fault: wipeDatabase, minAvailability: threeNines, fullRate: true},
 	{name: "region-wiped", regions: 2, fault: wipeRegion, minAvailability: threeNines, lossWindow: crossWindow},
-	{name: "resize", regions: 2, spare: true, fault: resize, minAvailability: 100_000},
+	{name: "resize", regions: 2, spares: 1, fault: resize, minAvailability: 100_000},
 }
 
 // selectNemeses returns the nemeses named in a comma-separated list, or every nemesis if list is "all".

@@ -221,8 +221,11 @@ func (n *node) awaitRecovery() {
 
 // status holds the fields of /debug/cluster that the tests use.
 type status struct {
-	Time    time.Time // according to the node's clock
-	Node    struct{ Bridge bool }
+	Time time.Time // according to the node's clock
+	Node struct {
+		Bridge bool
+		State  string
+	}
 	Linked  int
 	Regions []struct {
 		Reachable bool

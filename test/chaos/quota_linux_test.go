@@ -92,6 +92,12 @@ func (q *quota) apply(t *testing.T, process *os.Process) (stop func()) {
 	}
 }
 
+func (c *cluster) limitAll(millicores int64) {
+	for _, n := range c.nodes {
+		n.quota.millicores.Store(millicores)
+	}
+}
+
 // runQuotaHelper limits a process until standard input is closed, which also happens if the test is killed.
 func runQuotaHelper(path, pidText string) error {
 	shared, err := mapQuota(path)

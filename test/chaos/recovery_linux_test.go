@@ -192,12 +192,6 @@ func (r *recoveryRun) judge() {
 
 func (r *recoveryRun) apis() []string { return r.regions[0].apis() }
 
-func (r *recoveryRun) limitAll(millicores int64) {
-	for _, n := range r.nodes {
-		n.quota.millicores.Store(millicores)
-	}
-}
-
 func (r *recoveryRun) prepare(ctx context.Context, s recoveryScenario) error {
 	carts := cmp.Or(s.carts, steadyCarts)
 	if err := r.filler.Prepare(ctx, r.apis(), carts/2, steadyCartLines); err != nil {

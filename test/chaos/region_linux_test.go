@@ -16,7 +16,7 @@ import (
 )
 
 // regionNames are the names used in clusters with more than one region.
-var regionNames = []string{"eu", "us", "asia"}
+var regionNames = []string{"eu", "us", "asia", "africa", "oceania", "india", "brazil", "canada"}
 
 // region is a group of nodes and their database, each on its own host.
 type region struct {
@@ -24,7 +24,7 @@ type region struct {
 	cluster *cluster
 	name    string // empty in a single-region cluster
 
-	nodes   []*node        // a spare node comes last
+	nodes   []*node        // spare nodes come last
 	host    *host          // the database's host
 	server  *pgtest.Server // nil if the nodes have local stores
 	pooler  *exec.Cmd      // nil without a connection pooler
@@ -41,8 +41,8 @@ func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 		prefix = r.name + "-"
 	}
 	nodes := c.size
-	if n.spare && i == 0 {
-		nodes++
+	if i == 0 {
+		nodes += n.spares
 	}
 	r.host = net.addHost(prefix + "database")
 	for i := range nodes {
