@@ -15,6 +15,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
+	"cartd/test/internal/kube"
 )
 
 // manifestOf returns the manifest of a release. Version 0.1.0 had none.
@@ -26,10 +27,10 @@ func manifestOf(t *testing.T, r released.Release) string {
 // TestKubernetes submits the chart to a real API server, and follows docs/kubernetes.md.
 func TestKubernetes(t *testing.T) {
 	t.Parallel()
-	var server *apiServer
+	var server *kube.APIServer
 	scenario := func(name string, run func(*testing.T, *handbook.Operator, *namespace), sections ...string) handbook.Scenario {
 		return handbook.Scenario{Name: name, Sections: sections, Run: func(t *testing.T, o *handbook.Operator) {
-			n := server.newNamespace(t, name)
+			n := newNamespace(t, server, name)
 			o.Set("KUBECONFIG", n.kubeconfig)
 			o.Set("CARTD_DATABASE_URL", pgtest.New(t))
 			o.Set("IMAGE", "registry.shop.example/cartd:v0.1.0")
@@ -43,11 +44,11 @@ func TestKubernetes(t *testing.T) {
 		scenario("manifest", updateReleasedManifest, "Secrets and products", "Without Helm"),
 	}
 	page := handbook.Read(t, testutil.Path("docs", "kubernetes.md"))
-	page.Covered(t, scenarios...)
+	page.Covered(t, append(scenarios, handbook.Scenario{Sections: kube.SectionsWithPods})...)
 
 	testutil.SkipUnlessRelease(t)
 	harness.Build(t)
-	server = startAPIServer(t)
+	server = kube.StartAPIServer(t, harness.FreeAddress(t))
 	for _, s := range scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()
@@ -56,7 +57,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	t.Run("everything", func(t *testing.T) {
 		t.Parallel()
-		admitEverything(t, server.newNamespace(t, "everything"))
+		admitEverything(t, newNamespace(t, server, "everything"))
 	})
 }
 

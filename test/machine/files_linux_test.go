@@ -4,19 +4,21 @@ package machine
 
 import (
 	"crypto/ed25519"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/released"
+	"cartd/test/internal/qemu"
 	"cartd/test/internal/variant"
 )
+
+var debianPackages = []string{
+	"systemd", "systemd-sysv", "dbus", "kmod", "iproute2", "procps", "openssh-server", "sudo", "curl", "jq", "ca-certificates",
+	"caddy", "docker.io", "docker-cli", "skopeo",
+}
 
 // files has the contents of a new machine.
 type files struct {
@@ -27,7 +29,7 @@ type files struct {
 
 func prepareFiles(t *testing.T) *files {
 	t.Helper()
-	f := &files{debian: installDebian(t), home: t.TempDir()}
+	f := &files{debian: qemu.Debian(t, debianPackages...), home: t.TempDir()}
 	_, private, err := ed25519.GenerateKey(nil)
 	must(t, err)
 	f.key, err = ssh.NewSignerFromKey(private)
@@ -44,24 +46,6 @@ func prepareFiles(t *testing.T) *files {
 		variant.Unsynced(t, *unsynced).Build("cmd/cartd", f.home+"/cartd-unsynced")
 	}
 	return f
-}
-
-// installDebian returns a directory with Debian, which it keeps in the user's cache.
-func installDebian(t *testing.T) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	must(t, err)
-	recipe := sha256.Sum256([]byte(testutil.ReadFile(t, "test/machine/testdata/debian")))
-	dir := filepath.Join(cache, "cartd-machine", fmt.Sprintf("%x", recipe[:6]))
-	if _, err := os.Stat(dir); err == nil {
-		return dir
-	}
-	testutil.Tool(t, "mmdebstrap")
-	must(t, os.RemoveAll(dir+".part"))
-	must(t, os.MkdirAll(dir+".part", 0o755))
-	onHost(t, "testdata/debian", dir+".part")
-	must(t, os.Rename(dir+".part", dir))
-	return dir
 }
 
 func onHost(t *testing.T, program string, args ...string) {

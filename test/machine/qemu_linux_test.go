@@ -4,27 +4,20 @@ package machine
 
 import (
 	"context"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
+	"cartd/test/internal/qemu"
 )
 
 // stepTimeout bounds a boot or a script. It allows for emulation on a busy host.
 const stepTimeout = 20 * time.Minute
-
-// Those after "quiet" save time under emulation.
-const kernelOptions = "root=/dev/nvme0n1 rootwait rw console=ttyS0 panic=-1 quiet norandmaps nokaslr init_on_alloc=0 " +
-	"transparent_hugepage=never audit=0 lsm=capability mitigations=off nowatchdog cryptomgr.notests no_timer_check tsc=reliable"
 
 // machine is a virtual server. Its network lets SSH in, and nothing out.
 type machine struct {
@@ -53,17 +46,14 @@ func (m *machine) boot() {
 	power, cutPower := context.WithCancel(context.Background())
 	off := make(chan struct{})
 	m.cutPower, m.off, m.ssh = cutPower, off, nil
-	qemu := exec.CommandContext(power, testutil.Tool(m.t, "qemu-system-x86_64"),
+	guest := qemu.Guest{Debian: m.debian, Disk: m.disk, RAM: m.ram, Console: console}
+	emulator := guest.Command(power, m.t,
 		"-accel", "tcg", "-icount", "shift=1", // a working guest's clock counts instructions, however busy the host is
-		"-m", m.ram, "-nodefaults", "-no-reboot", "-display", "none", "-serial", "file:"+console,
-		"-kernel", m.debian+"/boot/vmlinuz", "-append", kernelOptions,
-		"-drive", "id=disk,if=none,format=raw,cache=unsafe,file="+m.disk, "-device", "nvme,drive=disk,serial=1",
-		"-netdev", "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:"+address+"-:22", "-device", "virtio-net-pci,netdev=net,romfile=")
-	qemu.Stderr, qemu.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(m.t, qemu.Start())
+		"-netdev", "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:"+address+"-:22")
+	must(m.t, emulator.Start())
 	go func() {
 		defer close(off)
-		_ = qemu.Wait() // it is usually killed
+		_ = emulator.Wait() // it is usually killed
 	}()
 	m.t.Cleanup(func() {
 		isUp := power.Err() == nil && m.ssh != nil

@@ -90,7 +90,18 @@ func (r Release) Cartload(tb testing.TB) string {
 // DebianPackage returns the path of the package that the release's own make dist builds for amd64.
 func (r Release) DebianPackage(tb testing.TB) string {
 	tb.Helper()
-	return r.cached(tb, "cartd_"+r.Version+"_linux_amd64.deb", func(dir string) {
+	return r.dist(tb, "cartd_"+r.Version+"_linux_amd64.deb")
+}
+
+// Image returns the directory of the OCI image that the release's own make dist builds for amd64.
+func (r Release) Image(tb testing.TB) string {
+	tb.Helper()
+	return r.dist(tb, "image")
+}
+
+func (r Release) dist(tb testing.TB, name string) string {
+	tb.Helper()
+	return r.cached(tb, name, func(dir string) {
 		clone := tb.TempDir()
 		root := output(tb, ".", "git", "rev-parse", "--show-toplevel")
 		output(tb, clone, "git", "clone", "--shared", "--no-checkout", root, ".")
