@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
+	"cartd/internal/base/fileutil"
 	"cartd/internal/testutil"
 )
 
@@ -59,6 +61,62 @@ func TestCloseLeavesACopyAlone(t *testing.T) {
 	})
 }
 
+// movedStore returns a store with one cart, whose directory has been renamed to old. A copy has taken its place.
+func movedStore(t *testing.T) (s *Store, b *basket, dir, old string) {
+	dir, old = filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "old")
+	s, b = open(t, dir), newBasket()
+	commit(t, s, b.add(t, "apples"))
+	synctest.Wait()
+
+	must(t, os.Rename(dir, old), os.CopyFS(dir, os.DirFS(old)))
+	return s, b, dir, old
+}
+
+func TestCopyInTheDirectorysPlaceFailsTheStore(t *testing.T) {
+	for _, hasLockFile := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s, b, dir, old := movedStore(t)
+			if !hasLockFile {
+				must(t, os.Remove(filepath.Join(dir, lockName)))
+			}
+			testutil.Sleep(checkEvery)
+
+			if err := s.Err(); !errors.Is(err, fileutil.ErrDeleted) {
+				t.Fatalf("got %v, want %v", err, fileutil.ErrDeleted)
+			}
+			if err := s.Close(); !errors.Is(err, fileutil.ErrDeleted) {
+				t.Errorf("Close: got %v, want %v", err, fileutil.ErrDeleted)
+			}
+			wantState(t, open(t, dir), b)
+			wantState(t, open(t, old), b)
+		})
+	}
+}
+
+// Other inode numbers under a held lock are also what a network share can show for the store's own files.
+func TestOtherInodesAloneOnlySpareTheJournal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, b, dir, old := movedStore(t)
+		lock, err := lockFile(filepath.Join(dir, lockName))
+		must(t, err)
+		testutil.Sleep(checkEvery)
+
+		must(t, s.Err(), s.Close(), lock.Close())
+		wantState(t, open(t, dir), b)
+		wantState(t, open(t, old), b)
+	})
+}
+
+// A network share can forget a lock.
+func TestFreeLockAloneIsFine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, t.TempDir())
+		must(t, syscall.Flock(int(s.lock.Fd()), syscall.LOCK_UN))
+		testutil.Sleep(checkEvery)
+		must(t, s.Err())
+	})
+}
+
 func TestFilesThatKeepANameAreFine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := t.TempDir()
@@ -72,8 +130,17 @@ func TestFilesThatKeepANameAreFine(t *testing.T) {
 			"a new mode":    func() { must(t, os.Chmod(path("data/"+databaseName), 0o640)) },
 			"a backup":      func() { backedUp(t, path("data")) },
 			"a scrub":       func() { must(t, s.Scrub(background)) },
+			"a copy":        func() { must(t, os.CopyFS(path("copy"), os.DirFS(path("data")))) },
+			"a snapshot of hard links": func() {
+				must(t, os.Mkdir(path("snapshot"), 0o700))
+				for _, name := range []string{databaseName, lockName, journalName("", 0), journalName("", 1)} {
+					must(t, os.Link(path("data/"+name), path("snapshot/"+name)))
+				}
+			},
 			"a renamed directory": func() {
-				must(t, os.Rename(path("disk"), path("other")), os.Remove(path("data")), os.Symlink(path("other"), path("data")))
+				must(t, os.Rename(path("disk"), path("other")), os.Remove(path("data")))
+				testutil.Sleep(checkEvery)
+				must(t, os.Symlink(path("other"), path("data")))
 			},
 		} {
 			change()

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 )
 
-// ErrDeleted is wrapped by the error of [DeletionWatch.Check].
+// ErrDeleted is wrapped by the error of [DeletionWatch.Check], and by others that mean that the files in use are no longer in place.
 var ErrDeleted = errors.New("deleted or replaced while in use")
 
 // DeletionWatch notices that files were deleted or replaced while they are in use. Writes to such a file still succeed,
@@ -46,6 +47,22 @@ func (w DeletionWatch) Check() error {
 		}
 	}
 	return nil
+}
+
+// LeadsElsewhere reports whether the path of a watched file now leads to another file. A missing path does not. Some file systems
+// change the inode numbers of open files, so the result alone must not stop a process.
+func (w DeletionWatch) LeadsElsewhere(name string) bool {
+	i := slices.IndexFunc(w.files, func(f watchedFile) bool { return f.Name() == name })
+	if i < 0 {
+		return false
+	}
+
+	inUse, err := w.files[i].Stat()
+	if err != nil {
+		return false
+	}
+	atPath, err := os.Stat(name)
+	return err == nil && !os.SameFile(inUse, atPath)
 }
 
 // Close ends the watch. Call it only after the last SQLite connection to the files has been closed: on some systems, it releases
