@@ -55,6 +55,63 @@ func TestDeletedLedgerStopsTheNode(t *testing.T) {
 	}
 }
 
+// startAfterASale returns a node whose ledger has a checkout, and whose fingerprint is saved and up to date.
+func startAfterASale(t *testing.T, c Config) *Node {
+	t.Helper()
+	first := mustStart(t, c)
+	mustOpenCheckout(t, first)
+	mustSucceed(t, first.Stop())
+
+	file := filepath.Join(c.DataDir, ledgerNoteName)
+	mustSucceed(t, os.Remove(file)) // the store has a copy
+	n := mustStart(t, c)
+	await(t, "the fingerprint is saved", func() bool {
+		_, err := os.Stat(file)
+		return err == nil
+	})
+	return n
+}
+
+func wantIncomplete(t *testing.T, n *Node, want bool) {
+	t.Helper()
+	await(t, "the ledger is audited", func() bool { return n.sales.auditor.missing.Load() != nil })
+	if got := n.Status().Checkout.Incomplete; (got != "") != want {
+		t.Errorf("got the loss %q, want one: %v", got, want)
+	}
+}
+
+func wantStopForItsFiles(t *testing.T, n *Node) {
+	t.Helper()
+	if err := n.Stop(); !errors.Is(err, fileutil.ErrDeleted) {
+		t.Fatalf("Stop: got %v, want %v", err, fileutil.ErrDeleted)
+	}
+}
+
+func TestEmptiedDirectoryKeepsASignOfItsLedger(t *testing.T) {
+	c := shopConfig(t)
+	n := startAfterASale(t, c)
+	files, err := filepath.Glob(filepath.Join(c.DataDir, "*"))
+	mustSucceed(t, err)
+	for _, file := range files {
+		mustSucceed(t, os.Remove(file))
+	}
+	wantStopForItsFiles(t, n)
+
+	wantIncomplete(t, mustStart(t, c), true)
+}
+
+func TestRemovedDirectoryIsNotCreatedAgain(t *testing.T) {
+	c := shopConfig(t)
+	n := startAfterASale(t, c)
+	mustOpenCheckout(t, n)
+	mustSucceed(t, os.RemoveAll(c.DataDir))
+	wantStopForItsFiles(t, n)
+
+	if _, err := os.Stat(c.DataDir); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want no directory", err)
+	}
+}
+
 func TestCartsWithoutTheirLedger(t *testing.T) {
 	for _, test := range []struct {
 		name       string
@@ -78,11 +135,7 @@ func TestCartsWithoutTheirLedger(t *testing.T) {
 				mustSucceed(t, os.RemoveAll(filepath.Join(c.DataDir, name)))
 			}
 
-			n = mustStart(t, c)
-			await(t, "the ledger is audited", func() bool { return n.sales.auditor.missing.Load() != nil })
-			if got := n.Status().Checkout.Incomplete; (got != "") != test.incomplete {
-				t.Errorf("got the loss %q, want one: %v", got, test.incomplete)
-			}
+			wantIncomplete(t, mustStart(t, c), test.incomplete)
 		})
 	}
 }

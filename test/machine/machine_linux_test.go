@@ -131,7 +131,22 @@ func followGuide(m *machine) {
 	m.serveHTTPS()
 	m.wantOrder(order)
 	m.addMug("4200")
-	m.buy()
+	emptyDataDirectory(m, m.buy())
+}
+
+// emptyDataDirectory checks that the node stays down, and that it does not deny the lost order if someone starts it anyway.
+func emptyDataDirectory(m *machine, order string) {
+	m.t.Log("the data directory is emptied")
+	m.run("sudo find /var/lib/cartd/ -mindepth 1 -delete")
+	m.await("[[ $(systemctl show cartd --value --property ExecMainStatus) == 5 ]]")
+
+	// A unit that is going to restart is activating instead.
+	m.await("systemctl is-failed cartd")
+	m.run("systemctl show cartd --property NRestarts --property Result", "NRestarts=0", "Result=exit-code")
+
+	m.run("sudo systemctl start cartd")
+	m.await(`{ cartd status || true; } | grep 'emptied, replaced or rolled back'`)
+	m.run(`. cartd-setup/backend.env; curl -sS -H "Authorization: Bearer $CARTD_API_KEY" $CARTD_URL/v1/checkouts/`+order, `"status":503`)
 }
 
 func surviveSecondDay(m *machine) {
