@@ -23,6 +23,9 @@ import (
 func TestHandbookRotation(t *testing.T) {
 	followPage(t, readPage(t, "rotation.md"),
 		handbook.Scenario{Name: "regions", Sections: []string{"The three steps"}, Run: rotateInTwoRegions},
+		handbook.Scenario{Name: "roles", Sections: []string{"Two alternating roles"}, Run: alternateRoles("")},
+		handbook.Scenario{Name: "roles behind a transaction pooler", Run: alternateRoles("transaction")},
+		handbook.Scenario{Name: "roles behind a session pooler", Run: alternateRoles("session")},
 		handbook.Scenario{Name: "mistakes", Run: rotateWithMistakes},
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
 	)

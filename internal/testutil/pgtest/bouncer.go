@@ -19,6 +19,7 @@ import (
 type Bouncer struct {
 	path, address, config, log string
 	settings                   []string
+	login                      string    // "user=cartd", or empty if clients keep their roles
 	server                     *Server   // PgBouncer runs as this server's user
 	cmd                        *exec.Cmd // nil while it is not running
 }
@@ -26,6 +27,26 @@ type Bouncer struct {
 // Bouncer starts a PgBouncer in front of s, running as the same user. settings, such as "pool_mode=transaction", are
 // added to the defaults.
 func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
+	tb.Helper()
+	return s.startBouncer(tb, "user=cartd", append([]string{"auth_type=any"}, settings...))
+}
+
+// BouncerFor is like [Server.Bouncer], but admits only the given roles, and logs in to the server with the client's.
+func (s *Server) BouncerFor(tb testing.TB, roles []string, settings ...string) *Bouncer {
+	tb.Helper()
+	var users strings.Builder
+	for _, role := range roles {
+		fmt.Fprintf(&users, "%q \"\"\n", role)
+	}
+
+	file := filepath.Join(s.dir, "pgbouncer-users")
+	if err := errors.Join(os.WriteFile(file, []byte(users.String()), 0o600), s.own(file)); err != nil {
+		tb.Fatal(err)
+	}
+	return s.startBouncer(tb, "", append([]string{"auth_type=trust", "auth_file=" + file}, settings...))
+}
+
+func (s *Server) startBouncer(tb testing.TB, login string, settings []string) *Bouncer {
 	tb.Helper()
 	path := testutil.Tool(tb, "pgbouncer")
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -35,9 +56,9 @@ func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
 	address := free.Addr().String()
 	_, port, _ := net.SplitHostPort(address) // a listener's address is well-formed
 	b := &Bouncer{
-		path: path, address: address, server: s,
+		path: path, address: address, server: s, login: login,
 		config: filepath.Join(s.dir, "pgbouncer-"+port+".ini"), log: filepath.Join(s.dir, "pgbouncer-"+port+".log"),
-		settings: append([]string{"listen_addr=127.0.0.1", "listen_port=" + port, "unix_socket_dir=", "auth_type=any"}, settings...),
+		settings: append([]string{"listen_addr=127.0.0.1", "listen_port=" + port, "unix_socket_dir="}, settings...),
 	}
 	if err := errors.Join(b.configure(s), free.Close()); err != nil {
 		tb.Fatal(err)
@@ -48,7 +69,7 @@ func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
 }
 
 func (b *Bouncer) configure(s *Server) error {
-	lines := append([]string{"[databases]", fmt.Sprintf("* = host=%s port=%d user=cartd", s.dir, Port), "[pgbouncer]"}, b.settings...)
+	lines := append([]string{"[databases]", fmt.Sprintf("* = host=%s port=%d %s", s.dir, Port, b.login), "[pgbouncer]"}, b.settings...)
 	return errors.Join(os.WriteFile(b.config, []byte(strings.Join(lines, "\n")+"\n"), 0o600), b.server.own(b.config))
 }
 
