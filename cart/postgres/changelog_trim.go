@@ -166,6 +166,9 @@ func (s *Store) forgetProgress(ctx context.Context) error {
 func (s *Store) execute(ctx context.Context, statement string, args ...any) (rows int64, err error) {
 	err = s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
 		tag, err := s.writers.Exec(ctx, statement, args...)
+		for retries := 0; isConflict(err) && retries < attemptsPerCommit; retries++ { // a strict default isolation aborts a race's loser
+			tag, err = s.writers.Exec(ctx, statement, args...)
+		}
 		rows = tag.RowsAffected()
 		return err
 	})

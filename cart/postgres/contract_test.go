@@ -55,23 +55,37 @@ func TestContractThroughPooler(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	server := pgtest.Start(t)
-	bouncer := server.Bouncer(t, "pool_mode=transaction")
+	runContracts(t, server, server.Bouncer(t, "pool_mode=transaction"))
+}
+
+func TestContractWithUnusualSettings(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Parallel()
+	t.Run("direct", func(t *testing.T) { runContracts(t, pgtest.Start(t, pgtest.UnusualSettings...), nil) })
+	t.Run("pooler", func(t *testing.T) {
+		server := pgtest.Start(t, pgtest.UnusualSettings...)
+		runContracts(t, server, server.Bouncer(t, "pool_mode=transaction"))
+	})
+}
+
+// runContracts runs the suites on new databases of a server, through bouncer unless that is nil.
+func runContracts(t *testing.T, server *pgtest.Server, bouncer *pgtest.Bouncer) {
 	databases := make(map[*testing.T]database)
-	property.SetSeed(t)
-	storetest.Run(t, func(t *testing.T) storetest.Database {
+	databaseOf := func(t *testing.T) storetest.Database {
 		if _, ok := databases[t]; !ok {
 			name := fmt.Sprint("carts", len(databases))
-			server.Database(t, name)
-			databases[t] = database{bouncer.URL(name)}
+			url := server.Database(t, name)
+			if bouncer != nil {
+				url = bouncer.URL(name)
+			}
+			databases[t] = database{url}
 		}
 		return databases[t]
-	})
-	storetest.RunChangeLog(t, func(t *testing.T) storetest.Database {
-		name := fmt.Sprint("carts", len(databases))
-		server.Database(t, name)
-		databases[t] = database{bouncer.URL(name)}
-		return databases[t]
-	})
+	}
+
+	property.SetSeed(t)
+	storetest.Run(t, databaseOf)
+	storetest.RunChangeLog(t, databaseOf)
 }
 
 type database struct{ url string }

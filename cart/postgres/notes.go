@@ -64,12 +64,9 @@ func (s *Store) swapNote(ctx context.Context, key noteKey, old, next []byte, con
 		statement = "INSERT INTO fragments (id, checksum, delta) SELECT ''::BYTEA, %d, $1::BYTEA WHERE %s ON CONFLICT (id, checksum) DO NOTHING"
 		args = args[:1]
 	}
-	err = s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
-		tag, err := s.writers.Exec(ctx, fmt.Sprintf(statement, key, condition), args...)
-		swapped = err == nil && tag.RowsAffected() == 1
-		return err
-	})
-	return swapped, err
+
+	rows, err := s.execute(ctx, fmt.Sprintf(statement, key, condition), args...)
+	return err == nil && rows == 1, err
 }
 
 // CustomerKey returns the customer key that standalone nodes keep in the database, in the format of a key file, or nil.

@@ -197,14 +197,15 @@ func (s *source) explain(err error) error {
 // openDB returns connections outside the pools, for changing the schema. They have no statement timeout unless the URL sets
 // one. Behind a pooler, the timeout is not set at all. The caller must close the result.
 func (s *source) openDB(opts Options) *sql.DB {
-	return s.openDBWith(opts, s.config.ConnConfig.DialFunc)
+	return s.openDBWith(opts, func(*pgx.ConnConfig) {})
 }
 
-// openDBWith is like openDB, but connects with dial.
-func (s *source) openDBWith(opts Options, dial pgconn.DialFunc) *sql.DB {
+// openDBWith is like openDB, but lets adjust change the connections' configuration.
+func (s *source) openDBWith(opts Options, adjust func(*pgx.ConnConfig)) *sql.DB {
 	config := s.config.ConnConfig.Copy()
-	config.DialFunc = dial
 	migration := opts.forMigration(config)
+	adjust(config)
+
 	connector := stdlib.GetConnector(*config,
 		stdlib.OptionBeforeConnect(func(ctx context.Context, c *pgx.ConnConfig) error {
 			s.renew(c)

@@ -110,6 +110,25 @@ func TestContractSerializableBehindPooler(t *testing.T) {
 	})
 }
 
+func TestContractWithUnusualSettings(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	for name, isPooled := range map[string]bool{"direct": false, "pooler": true} {
+		t.Run(name, func(t *testing.T) {
+			server := startServer(t, pgtest.UnusualSettings...)
+			url := server.URL
+			if isPooled {
+				url = server.Bouncer(t, "pool_mode=transaction").URL("postgres")
+			}
+
+			n := open(t, url, Options{})
+			ledgertest.Run(t, func(t *testing.T) checkout.Ledger {
+				execute(t, server.URL, truncate+", cartd_ledger_payments, cartd_ledger_reservations")
+				return n.l
+			})
+		})
+	}
+}
+
 // Normally the server would break a deadlock and the ledger would retry, which hides it. With this deadlock_timeout, a
 // deadlock lasts until the statement times out.
 func TestCompletionsDoNotDeadlock(t *testing.T) {
