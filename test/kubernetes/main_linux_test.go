@@ -119,7 +119,7 @@ func runIsolated(t *testing.T, f files) {
 func runSteps(t *testing.T, f files, chosen []step) {
 	c := startCluster(t, f)
 
-	scenario := handbook.Scenario{Run: func(t *testing.T, o *handbook.Operator) {
+	scenario := handbook.Scenario{Run: func(_ *testing.T, o *handbook.Operator) {
 		s := newShop(o, c, f)
 		defer s.logStateIfFailed()
 

@@ -70,19 +70,19 @@ func (s *shop) useRelease(dir, tag string) {
 	harness.NoError(s.t, os.WriteFile(filepath.Join(s.Dir, "values.yaml"), []byte(values), 0o600))
 }
 
-// await repeats a script until it succeeds, and returns its output.
-func (s *shop) await(script string) string {
+// await repeats a script until it succeeds.
+func (s *shop) await(script string) {
 	s.t.Helper()
-	return s.awaitJob(script, func() *handbook.Job { return s.Start(script) })
+	s.awaitJob(script, func() *handbook.Job { return s.Start(script) })
 }
 
-func (s *shop) awaitJob(name string, start func() *handbook.Job) string {
+func (s *shop) awaitJob(name string, start func() *handbook.Job) {
 	s.t.Helper()
 	deadline := time.Now().Add(waitTimeout)
 	for {
 		output, code := start().Wait()
 		if code == 0 {
-			return output
+			return
 		}
 		if time.Now().After(deadline) {
 			s.t.Fatalf("timed out waiting for:\n%s\noutput:\n%s", name, output)
