@@ -26,6 +26,7 @@ func TestHandbookRotation(t *testing.T) {
 		handbook.Scenario{Name: "roles", Sections: []string{"Two alternating roles"}, Run: alternateRoles("")},
 		handbook.Scenario{Name: "roles behind a transaction pooler", Run: alternateRoles("transaction")},
 		handbook.Scenario{Name: "roles behind a session pooler", Run: alternateRoles("session")},
+		handbook.Scenario{Name: "roles during an upgrade", Run: upgradeAsMember},
 		handbook.Scenario{Name: "mistakes", Run: rotateWithMistakes},
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
 	)
