@@ -67,11 +67,11 @@ var terminateStalled = `SELECT pid, coalesce(host(client_addr), 'local'), pg_ter
 	WHERE datname = current_database() AND backend_xid IS NOT NULL
 		AND (application_name LIKE 'cartd%' OR application_name = current_setting('application_name'))
 		AND (wait_event = 'ClientWrite' OR wait_event = 'ClientRead' AND state = 'active')
-		AND query !~* '^\s*COPY\s'
+		AND query !~* E'^\\s*COPY\\s'
 		AND state_change < clock_timestamp() - INTERVAL ` + stallInterval + `
 		AND EXISTS (SELECT 1 FROM pg_locks AS l JOIN pg_class AS c ON c.oid = l.relation
 			WHERE l.pid = a.pid AND l.mode <> 'AccessShareLock' AND pg_table_is_visible(c.oid)
-				AND (c.relname IN ('carts', 'fragments') OR c.relname LIKE 'cartd\_%'))`
+				AND (c.relname IN ('carts', 'fragments') OR c.relname LIKE E'cartd\\_%'))`
 
 // reapPause is the least time between two searches that timeouts cause. An overloaded server causes many timeouts.
 const reapPause = 500 * time.Millisecond

@@ -275,7 +275,7 @@ func TestReaperSparesOtherSessions(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
-	s := open(t, url, Options{})
+	s := open(t, url+"&standard_conforming_strings=off", Options{}) // the search has backslashes
 	commit(t, s, newBasket().add(t, "apples"))
 	execute(t, url, "CREATE TABLE orders AS SELECT 1 AS id")
 	otherShop := pgtest.New(t)
