@@ -56,4 +56,5 @@ func TestGuards(t *testing.T) {
 	t.Run("cancel", func(t *testing.T) { cancellationRaces.run(t, s.l, gate) })
 	t.Run("expire", func(t *testing.T) { expiryRaces.run(t, s.l, gate) })
 	t.Run("purge", func(t *testing.T) { purgeRaces.run(t, s.l, gate) })
+	t.Run("join", func(t *testing.T) { joinRaces.run(t, s.l, gate) })
 }
