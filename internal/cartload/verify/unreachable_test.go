@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -27,6 +28,7 @@ func dead(http.ResponseWriter, *http.Request, http.Handler, time.Duration) {
 }
 
 func hanging(_ http.ResponseWriter, r *http.Request, _ http.Handler, _ time.Duration) {
+	_, _ = io.Copy(io.Discard, r.Body) // until then, the server does not notice that the client has left
 	<-r.Context().Done()
 }
 
