@@ -24,6 +24,7 @@ type figure struct {
 func figures(t *testing.T) []figure {
 	t.Helper()
 	const here = "internal/cli"
+	const halfRetentionInDays = "Retention/2 - Retention/2 % (24 * 3600 * 1000000000)" // rounded down
 	defaults := harness.ServeConfig(t)
 	return []figure{
 		{"risk` (exit code {3}", here, "exitAtRisk"},
@@ -49,6 +50,14 @@ func figures(t *testing.T) []figure {
 		{"nodes retry {every second}", "cart/internal/commit", "MaxRetryDelay"},
 		{"single rejected carts every {10 s}", "cart/internal/resident", "QuarantineTicks * clock.Tick"},
 		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
+		{"A guest's | {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
+		{"A customer's | {97 days}", "cart/rules", "CustomerTimeToLive + TimeToPurge"},
+		{"and at least {7 days} after the stop", "cart/rules", "TimeToPurge"},
+		{"could not be read | {7 days}", "cart/rules", "TimeToPurge"},
+		{"It shows a rollback for {182 days}", "cart/checkout", halfRetentionInDays},
+		{"before a stop | For {182 days}", "cart/checkout", halfRetentionInDays},
+		{"are sure to count [for {45 days}", "cart/rules", "cutoffWait * 24 * 3600 * 1000000000"},
+		{"They count for {24 hours}", "internal/jwtauth", "maxSavedAge"},
 		{"nodes resume within {a second}", "cart/internal/commit", "MaxRetryDelay"},
 		{"inspect all listed servers every {5 s}", "internal/engine/primary", "surveyEvery"},
 		{"are rechecked every {30 s}", "cart/postgres", "recheckEvery"},
