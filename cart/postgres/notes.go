@@ -49,10 +49,8 @@ func (s *Store) readNote(ctx context.Context, key noteKey) (note []byte, err err
 func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, condition noteCondition, args ...any) error {
 	statement := fmt.Sprintf(`INSERT INTO fragments (id, checksum, delta) VALUES ('', %d, $1)
 		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta%s`, key, condition)
-	return s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
-		_, err := s.writers.Exec(ctx, statement, append([]any{note}, args...)...)
-		return err
-	})
+	_, err := s.execute(ctx, statement, append([]any{note}, args...)...)
+	return err
 }
 
 // swapNote replaces a note if it equals old, or inserts it if old is nil and there is none. condition is further SQL that
