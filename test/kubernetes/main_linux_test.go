@@ -43,10 +43,12 @@ type step struct {
 	run  func(*shop)
 	// verifies is set if cartload verify runs beside the shoppers.
 	verifies bool
+	// afterLoad is optional. It is for commands that would time out on a busy worker.
+	afterLoad func(*shop)
 }
 
 var steps = []step{
-	{name: "upgrade", run: (*shop).upgrade, verifies: true},
+	{name: "upgrade", run: (*shop).upgrade, verifies: true, afterLoad: (*shop).checkUpgradedNodes},
 	{name: "replace", run: (*shop).replacePods, verifies: true},
 	{name: "scale", run: (*shop).scaleOutAndIn, verifies: true},
 	{name: "password", run: (*shop).rollBackWrongPassword, verifies: true},

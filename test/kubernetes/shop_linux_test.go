@@ -73,19 +73,14 @@ func (s *shop) useRelease(dir, tag string) {
 // await repeats a script until it succeeds.
 func (s *shop) await(script string) {
 	s.t.Helper()
-	s.awaitJob(script, func() *handbook.Job { return s.Start(script) })
-}
-
-func (s *shop) awaitJob(name string, start func() *handbook.Job) {
-	s.t.Helper()
 	deadline := time.Now().Add(waitTimeout)
 	for {
-		output, code := start().Wait()
+		output, code := s.Start(script).Wait()
 		if code == 0 {
 			return
 		}
 		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting for:\n%s\noutput:\n%s", name, output)
+			s.t.Fatalf("timed out waiting for:\n%s\noutput:\n%s", script, output)
 		}
 
 		select {
@@ -106,10 +101,15 @@ func (s *shop) awaitPods(n int) {
 			(.items | length) == %[1]d and all(.items[]; .metadata.deletionTimestamp == null and .status.containerStatuses[0].ready)'`, n))
 }
 
-// awaitOK waits until the status of all nodes is ok.
+// awaitOK waits until the status of all nodes is ok. It asks from the host, because a command in a pod would take seconds of the
+// worker's CPU time, and so cause the timeouts that status reports.
 func (s *shop) awaitOK() {
 	s.t.Helper()
-	s.awaitJob("an ok status", func() *handbook.Job { return s.Section("Check the nodes").Start("cartd status") })
+	s.await(`cartd status $(kubectl get pods --output 'jsonpath={range .items[*]}--admin={.status.podIP}:8081 {end}')`)
+}
+
+func (s *shop) podAddresses() []string {
+	return strings.Fields(s.run("kubectl get pods --output 'jsonpath={.items[*].status.podIP}'"))
 }
 
 func (s *shop) apiKey() string {
@@ -143,6 +143,10 @@ func (s *shop) runUnderLoad(step step) {
 	s.t.Logf("%s: %.0f s; %s; %s", step.name, time.Since(began).Seconds(), requests, s.shoppers.audit())
 	if s.t.Failed() {
 		s.t.FailNow()
+	}
+
+	if step.afterLoad != nil {
+		step.afterLoad(s)
 	}
 }
 

@@ -35,7 +35,7 @@ func (s *shop) changeProductsAndKeys() {
 	s.Section("Change the products or a Secret").Run("cartd-products")
 	s.Section("Change the products or a Secret").Run("cartd-shop")
 
-	for address := range strings.FieldsSeq(s.run("kubectl get pods --output 'jsonpath={.items[*].status.podIP}'")) {
+	for _, address := range s.podAddresses() {
 		s.await(`curl --fail-with-body --silent http://` + address + `:8080/v1/carts --header "Authorization: Bearer $(head -n 1 second-key.txt)" \
 			--json '{"currency":"EUR","line_items":[{"sku":"NEW-MUG"}]}'`)
 	}
@@ -45,15 +45,20 @@ func (s *shop) upgrade() {
 	s.useRelease(s.files.Archive, "")
 	s.Section("Install").Run("helm upgrade")
 	s.awaitPods(3)
+}
 
-	s.awaitOK()
-	s.Section("Check the nodes").Run("cartd check")
-	for i := range 3 {
-		version := s.run(fmt.Sprintf("kubectl exec cartd-%d -- cartd status --json | jq --raw-output .version", i))
+// checkUpgradedNodes checks the nodes' versions, and runs the manual's commands in a pod.
+func (s *shop) checkUpgradedNodes() {
+	for _, address := range s.podAddresses() {
+		version := s.run("cartd status --json --admin " + address + ":8081 | jq --raw-output .version")
 		if strings.Contains(version, released.Latest().Version) {
-			s.t.Errorf("cartd-%d still runs %s", i, version)
+			s.t.Errorf("the node at %s still runs %s", address, version)
 		}
 	}
+
+	manual := s.Section("Check the nodes")
+	manual.Run("cartd status")
+	manual.Run("cartd check")
 }
 
 // replacePods deletes one pod, and evicts another. The disruption budget must protect the remaining two.

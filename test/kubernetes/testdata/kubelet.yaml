@@ -21,3 +21,5 @@ evictionHard:
 makeIPTablesUtilChains: false
 localStorageCapacityIsolation: false
 runtimeRequestTimeout: 10m
+containerLogMonitorInterval: 10m
+volumeStatsAggPeriod: 10m
