@@ -39,7 +39,8 @@ func TestAnchorsAreNeeded(t *testing.T) {
 			anchor := m[1]
 			inAlert := page == runbook && slices.Contains(releasedAlertAnchors, anchor)
 			inMessage := slices.Contains(releasedMessageLinks, page+"#"+anchor)
-			isLinked := inAlert || inMessage
+			inOldManual := page == upgradingPage && slices.Contains(movedUpgradeAnchors, anchor)
+			isLinked := inAlert || inMessage || inOldManual
 			if !isLinked || slices.Contains(headings, anchor) {
 				t.Errorf("%s: no released link needs %s; remove it, and link to a heading", page, m[0])
 			}
@@ -49,7 +50,7 @@ func TestAnchorsAreNeeded(t *testing.T) {
 
 // TestOnlyHistoryNamesOlderReleases keeps the other pages about the current release. A benchmark names its baseline.
 func TestOnlyHistoryNamesOlderReleases(t *testing.T) {
-	history := []string{"CHANGELOG.md", "docs/formats.md", "docs/upgrading.md", "docs/reference/older-releases.md", benchmarks}
+	history := []string{"CHANGELOG.md", "docs/formats.md", upgradingPage, olderReleasesPage, benchmarks}
 	dottedNumber := regexp.MustCompile(`\d+(\.\d+)+`) // matches a whole IP address, and so no version within one
 	for _, page := range manualPages(t) {
 		if slices.Contains(history, page) {
