@@ -89,15 +89,16 @@ func (c *cluster) startWorker(f files) {
 	const processors = "6"
 	guest := qemu.Guest{
 		Debian:        f.Debian,
+		Emulator:      f.Emulator,
 		Disk:          filepath.Join(c.dir, "disk"),
 		RAM:           "17G",
 		Console:       filetest.New(c.t, ""),
-		KernelOptions: "init=/init isolcpus=1-5",
+		KernelOptions: "init=/init isolcpus=2-5",
 	}
 	onHost(c.t, "unshare", "--mount", "testdata/disk", f.Debian, guest.Disk, c.kubeconfig, f.Image, f.PreviousImage)
 
 	args := []string{
-		"-accel", "tcg,thread=single", // with a thread for each processor, QEMU 7.2 makes the kernel panic
+		"-accel", "tcg,thread=multi", // one core is too little for the pods and the kubelet
 		"-cpu", "Westmere", "-smp", processors,
 		"-netdev", "tap,id=net,script=no,downscript=no,ifname=" + tapDevice,
 	}

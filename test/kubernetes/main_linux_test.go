@@ -32,7 +32,7 @@ const filesVariable = "KUBERNETES_TEST_FILES"
 
 // files has the paths of everything that may need a download.
 type files struct {
-	Debian                         string
+	Debian, Emulator               string
 	Archive, Image                 string // of this build; the archive is unpacked
 	PreviousSources, PreviousImage string
 }
@@ -93,6 +93,7 @@ func chosenSteps(t *testing.T) []step {
 func prepareFiles(t *testing.T) files {
 	f := files{
 		Debian:          qemu.Debian(t, workerPackages...),
+		Emulator:        qemu.Emulator(t),
 		Archive:         t.TempDir(),
 		Image:           filepath.Join(*dist, "image"),
 		PreviousSources: released.Latest().Sources(t),

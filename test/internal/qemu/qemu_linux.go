@@ -45,9 +45,17 @@ func Debian(t *testing.T, packages ...string) string {
 	return dir
 }
 
+// Emulator returns a directory with the QEMU of the guests' Debian. Unlike QEMU 7.2 of Debian 12, it can give each processor a thread
+// without making the kernel panic.
+func Emulator(t *testing.T) string {
+	t.Helper()
+	return Debian(t, "kmod", "qemu-system-x86") // every installation needs kmod
+}
+
 // Guest describes an emulated machine.
 type Guest struct {
 	Debian        string // a result of [Debian], which has the kernel
+	Emulator      string // a result of [Emulator], or empty for the host's QEMU
 	Disk          string // path of the root file system's image
 	RAM           string
 	Console       string // path of the file that receives the serial console
@@ -63,8 +71,22 @@ func (g Guest) Command(ctx context.Context, t *testing.T, args ...string) *exec.
 		"-drive", "id=disk,if=none,format=raw,cache=unsafe,file="+g.Disk, "-device", "nvme,drive=disk,serial=1",
 		"-device", "virtio-net-pci,netdev=net,romfile=")
 
-	cmd := exec.CommandContext(ctx, testutil.Tool(t, "qemu-system-x86_64"), args...)
+	cmd := g.emulator(ctx, t)
+	cmd.Args = append(cmd.Args, args...)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
+}
+
+func (g Guest) emulator(ctx context.Context, t *testing.T) *exec.Cmd {
+	t.Helper()
+	if g.Emulator == "" {
+		return exec.CommandContext(ctx, testutil.Tool(t, "qemu-system-x86_64"))
+	}
+
+	// The program needs its own Debian's loader, libraries and firmware.
+	usr := g.Emulator + "/usr"
+	libraries := usr + "/lib/x86_64-linux-gnu"
+	return exec.CommandContext(ctx, libraries+"/ld-linux-x86-64.so.2", "--library-path", libraries,
+		usr+"/bin/qemu-system-x86_64", "-L", usr+"/share/qemu", "-L", usr+"/share/seabios")
 }
