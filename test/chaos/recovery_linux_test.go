@@ -63,6 +63,7 @@ type recoveryScenario struct {
 	name        string
 	container   int64 // the memory limit, from which the nodes choose their settings
 	localStores bool
+	flags       []string // of the nodes
 	retries     harness.RetryRule
 	carts       int     // 0 means steadyCarts
 	share       float64 // of the capacity that the steady load takes; 0 means usualLoad
@@ -72,7 +73,11 @@ type recoveryScenario struct {
 	trigger func(*recoveryRun, context.Context) error
 }
 
-var patientRetries = harness.RetryRule{Patience: 30 * time.Second}
+var (
+	patientRetries = harness.RetryRule{Patience: 30 * time.Second}
+	// shopDelay is what cartd init --shop writes, and the shortest delay with which a node refuses requests early.
+	shopDelay = []string{"--max-queue-delay", "3s"}
+)
 
 var recoveryScenarios = []recoveryScenario{
 	{name: "crowd-postgresql", container: largeContainer, trigger: (*recoveryRun).sendCrowd},
@@ -80,6 +85,7 @@ var recoveryScenarios = []recoveryScenario{
 	{name: "surge-patient", container: largeContainer, retries: patientRetries, reportsOnly: true, trigger: (*recoveryRun).surge},
 	{name: "surge-patient-light", container: largeContainer, retries: patientRetries, share: lightLoad, trigger: (*recoveryRun).surge},
 	{name: "surge-small", container: smallContainer, trigger: (*recoveryRun).surge},
+	{name: "surge-small-3s", container: smallContainer, flags: shopDelay, trigger: (*recoveryRun).surge},
 	{name: "surge-browsers", container: smallContainer, retries: harness.RetryRule{Browsers: true}, trigger: (*recoveryRun).surge},
 	{name: "outage", container: scaledContainer, reportsOnly: true, trigger: (*recoveryRun).fillDuringOutage},
 	{name: "outage-light", container: scaledContainer, share: lightLoad, trigger: (*recoveryRun).fillDuringOutage},
@@ -103,7 +109,7 @@ func TestRecovery(t *testing.T) {
 			t.Fatal("interrupted")
 		}
 		t.Run(s.name, func(t *testing.T) {
-			n := nemesis{name: s.name, memoryLimit: s.container, localStores: s.localStores, limitsCPU: true}
+			n := nemesis{name: s.name, memoryLimit: s.container, localStores: s.localStores, limitsCPU: true, flags: s.flags}
 			r := recoveryRun{cluster: newCluster(t, p, n, seed, *chaosRecovery), cartload: cartload, filler: harness.NewFiller(t)}
 			// Browsers give up no write, so with descriptions their carts would outgrow --memory, and the capacity would collapse.
 			r.filler.DescribesLines = !s.retries.Browsers
