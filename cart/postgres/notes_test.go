@@ -57,7 +57,7 @@ func raceRegionsNote(t *testing.T, url string, write func() error) (writeErr err
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer rival.Close(background)
+	defer func() { _ = rival.Close(background) }()
 
 	run := func(statement string, args ...any) (rows int64) {
 		tag, err := rival.Exec(background, statement, args...)
