@@ -118,6 +118,8 @@ export function keepQuotedAtPace(client: QuotedClient, onStatus?: () => void, { 
     else if (client.currentQuote) {
       quoted = contents();
       failed = false;
+    } else if (!lines().length) {
+      quoted = undefined; // The same lines may be selected again, after their quote was dropped.
     } else if (quotable()) {
       const mayRetry = failed && recovered;
       const changeIsDue = quoted !== contents() && !defers?.();

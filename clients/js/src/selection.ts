@@ -15,9 +15,8 @@ export type Selection = ReturnType<typeof createSelection>;
 
 /** Is like `createQuotes`, but the current quote covers only the lines that `filter` chooses. */
 export function createSelection(filter: LineFilter | undefined, client: CartClient, request: Requester, saved: () => Promise<void>, onChange: () => void) {
-  /** Returns a requester for quotes of some lines. It gets their ids late, because a pending line has none. */
-  const requesterFor = (getIds: () => string[] | undefined): Requester => async (quoteRequest) => {
-    const line_item_ids = getIds();
+  /** Returns a requester for quotes of some lines. */
+  const requesterFor = (line_item_ids?: string[]): Requester => async (quoteRequest) => {
     if (!line_item_ids) return request(quoteRequest);
     const response = await request({ ...quoteRequest, body: { line_item_ids } });
     const { quote } = await peek(response);
@@ -57,8 +56,16 @@ export function createSelection(filter: LineFilter | undefined, client: CartClie
 
     async request(options?: QuoteOptions) {
       const given = options?.line_item_ids;
+      const before = given ?? ids();
+      await saved(); // A pending line has no id.
+      const selected = given ?? ids();
+
+      // The shopper may have saved the last line for later during the wait, and a node rejects an empty selection.
+      const becameEmpty = selected?.length === 0 && before?.length !== 0;
+      if (becameEmpty) return;
+
       // Each request keeps its own result, so that a late quote for other lines does not replace the current one.
-      const own = createQuotes(client, requesterFor(() => given ?? ids()), saved, () => {});
+      const own = createQuotes(client, requesterFor(selected), async () => {}, () => {});
       await own.request();
       const result = own.last();
       if (result) accept(result.quote, result.cart);

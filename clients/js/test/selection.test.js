@@ -6,7 +6,7 @@ import { quantities, until } from './harness.js';
 import { longTimeouts, startShop } from './server-harness.js';
 import { euros, hasProblem, installed } from './shop-harness.js';
 
-const { openCart } = await installed('cartd-client/shop');
+const { keepQuoted, openCart } = await installed('cartd-client/shop');
 const { createCartStore } = await installed('cartd-client/store');
 const { notSavedForLater, savedForLater } = await installed('cartd-client/ui');
 const shop = await startShop(...longTimeouts);
@@ -53,6 +53,33 @@ describe('the browser client', () => {
     const { cart, onlyTea } = await open(t, { fetch: withoutSelection });
     await assert.rejects(cart.quote(onlyTea), hasProblem('upgrade-pending'));
     await assert.rejects(cart.checkout({ ...onlyTea, expected_total }), hasProblem('upgrade-pending'));
+  });
+
+  test('sends no quote if the selection becomes empty while the quote waits', async (t) => {
+    const requested = [];
+    const recording = (url, init) => {
+      requested.push(url);
+      return fetch(url, init);
+    };
+    const { cart } = await open(t, { fetch: recording });
+
+    const quote = cart.quote();
+    cart.select(() => false);
+    assert.equal(await quote, undefined);
+    assert.deepEqual(requested.filter((url) => url.endsWith('/quote')), []);
+  });
+
+  test('quotes lines that are selected again, after their quote found none', async (t) => {
+    const { cart } = await open(t);
+    const quoting = keepQuoted(cart);
+    t.after(quoting.stop);
+    const request = quoting.request();
+    cart.select(() => false);
+    await request;
+
+    cart.select(undefined);
+    assert.equal(quoting.status, 'loading');
+    await until(() => cart.currentQuote);
   });
 
   test('does not open a checkout for lines other than those of the quote on the page', async (t) => {
