@@ -73,7 +73,7 @@ async function bundleOf(/** @type {string} */ path) {
     absWorkingDir: fileURLToPath(new URL('.', import.meta.url)),
     entryPoints: [path], alias, bundle: true, minify: true, format: 'esm', write: false, plugins: [minifyTemplates],
   });
-  const { code = '' } = await terser.minify(outputFiles[0].text, { module: true, format: { ascii_only: true } });
+  const { code = '' } = await terser.minify(outputFiles[0].text, { module: true, compress: { passes: 2 }, format: { ascii_only: true } });
   return code;
 }
 
