@@ -58,5 +58,5 @@ func TestAgentClients(t *testing.T) {
 		nodes = append(nodes, n.API)
 	}
 	runTests(t, "agents/clients", append(env,
-		"NODE_URL="+nodes[0], "NODE_URLS="+strings.Join(nodes, " "), "NODE22="+testutil.PinnedTool(t, "node22"), "UCP_HOME="+t.TempDir())...)
+		"NODE_URL="+nodes[0], "NODE_URLS="+strings.Join(nodes, " "), "UCP_HOME="+t.TempDir())...)
 }

@@ -22,7 +22,7 @@ async function shopifyClient(release) {
     UCP_BUSINESS: nodes.at(-1), UCP_DEFAULT_CATALOG: nodes.at(-1), UCP_PROFILE: `test-${release}`,
   };
   const program = fileURLToPath(new URL('node_modules/.bin/ucp', import.meta.url));
-  const ucp = async (...args) => JSON.parse((await promisify(execFile)(process.env.NODE22, [program, ...args, '--format', 'json'], { env })).stdout).result;
+  const ucp = async (...args) => JSON.parse((await promisify(execFile)(process.execPath, [program, ...args, '--format', 'json'], { env })).stdout).result;
   await ucp('profile', 'init', '--name', env.UCP_PROFILE, '--version', release, '--profile-url', profile);
   return {
     search: (query) => ucp('catalog', 'search', '--set', `/query=${query}`),
