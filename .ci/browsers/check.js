@@ -8,7 +8,7 @@ import { browsers, lintScript, lintStyles } from './lint.js';
 const read = (/** @type {string} */ path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 const allowedMethods = [
-  'run', 'last', // the client's own
+  'run', 'last', 'watch', // the client's own
   'format', // of Intl.NumberFormat
   'createPolicy', 'createHTML', // lit-html uses Trusted Types only if they exist
 ];

@@ -1,6 +1,6 @@
 // Checks that common tools accept the OpenAPI document: Redocly lints it, and Ajv compiles each schema.
 import { readFileSync } from "node:fs";
-import redocly from "@redocly/openapi-core";
+import * as redocly from "@redocly/openapi-core";
 import Ajv from "ajv";
 
 const file = process.argv[2];
