@@ -2,7 +2,9 @@ package privacy
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"testing"
+	"unicode"
 )
 
 func TestHashEmail(t *testing.T) {
@@ -11,12 +13,28 @@ func TestHashEmail(t *testing.T) {
 		t.Errorf("got %x, which does not match the stored hashes", got)
 	}
 	emails := []string{"zoë@shop.example", " ZOË@Shop.example\n", "zoe@shop.example", "οδός@shop.example", "ΟΔΌΣ@shop.example"}
+	emails = append(emails, "\u0390@shop.example", "\u1fd3@shop.example") // equal except for case since Unicode 15.1
 	for _, a := range emails {
 		for _, b := range emails {
 			if equal := HashEmail(a) == HashEmail(b); equal != SameSpelling(a, b) {
 				t.Errorf("the hashes of %q and %q disagree with SameSpelling", a, b)
 			}
 		}
+	}
+}
+
+// TestHashesOutliveUnicodeVersions fails if a new version of Go pairs more letters. Add those to laterCases.
+func TestHashesOutliveUnicodeVersions(t *testing.T) {
+	const released = "b99bd618e334b2998d72e265f6aab381158f4e25c09069abc1b776e68d03816e" // computed by 0.10.0 with Go 1.26
+
+	all := sha256.New()
+	for r := range unicode.MaxRune + 1 {
+		hash := HashEmail(string(r))
+		all.Write(hash[:])
+	}
+
+	if got := hex.EncodeToString(all.Sum(nil)); got != released {
+		t.Errorf("with Unicode %s, the hashes of all code points have the digest %s, want %s", unicode.Version, got, released)
 	}
 }
 
