@@ -13,6 +13,11 @@ output-options:
   name-normalizer: ToCamelCaseWithInitialisms
   additional-initialisms: [SKU]
   prefer-skip-optional-pointer-on-container-types: true
+  # By default, a nullable field that is nil is sent as null, which deletes its value in a patch.
+  struct-tags:
+    tags:
+      - name: json
+        template: '{{.FieldName}}{{if .OmitZero}},omitzero{{else if or .OmitEmpty .IsOptional}},omitempty{{end}}'
   exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent, CartMergedEvent]
   # ServerInterface must not gain methods, because other programs may implement it. So this list never changes.
   include-operation-ids: [

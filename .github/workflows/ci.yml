@@ -29,7 +29,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
     steps:
       - uses: actions/checkout@v5
@@ -37,7 +37,7 @@ jobs:
           fetch-depth: 0 # the compatibility checks build the released commits
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

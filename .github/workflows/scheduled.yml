@@ -18,7 +18,7 @@ jobs:
       matrix:
         part: [code, system, faults, delivery] # RELEASE_PARTS in the Makefile
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
     steps:
       - uses: actions/checkout@v5
@@ -26,7 +26,7 @@ jobs:
           fetch-depth: 0 # the compatibility checks build the released commits
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -37,7 +37,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
     steps:
       - uses: actions/checkout@v5
@@ -45,7 +45,7 @@ jobs:
           fetch-depth: 0 # the compatibility checks build the released commits
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -58,7 +58,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the tests mount file systems
     strategy:
       fail-fast: false
@@ -78,7 +78,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-deps
       - run: make stress PACKAGES='${{ matrix.packages }}' LIMIT=${{ matrix.limit }}
@@ -86,7 +86,7 @@ jobs:
   govulncheck:
     runs-on: ubuntu-latest
     timeout-minutes: 30
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     strategy:
       fail-fast: false
       matrix:
@@ -104,7 +104,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - name: Audit every lock file
         run: |
           status=0

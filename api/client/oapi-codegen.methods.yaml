@@ -21,9 +21,10 @@ output-options:
 
       import (
         "context"
-        "encoding/json"
         "net/http"
         "strings"
+
+        "github.com/oapi-codegen/runtime"
       )
     client.tmpl: |
       // ClientWithResponses.send builds and sends the requests of these methods.{{"\n"}}
@@ -46,7 +47,7 @@ output-options:
 
       {{.GenerateFunctionComment .OperationId "WithResponse" false}}
       func (c *ClientWithResponses) {{.OperationId}}WithResponse(ctx context.Context{{genParamArgs .PathParams}}{{range .QueryParams}}{{if .Required}}, {{.GoVariableName}} {{.TypeDef}}{{end}}{{end}}{{range .Bodies}}, body {{.Schema.TypeDecl}}{{end}}, reqEditors ...RequestEditorFn) (*{{$name}}, error) {
-        rsp, bodyBytes, err := c.send(ctx, "{{.Method}}", expand("{{genParamFmtString .Path}}"{{genParamNames .PathParams}}){{if .QueryParams}}+query(map[string]any{ {{range .QueryParams}}{{if .Required}}"{{.ParamName}}": {{.GoVariableName}}, {{end}}{{end}} }){{end}}, {{if .HasBody}}body{{else}}nil{{end}}, reqEditors)
+        rsp, bodyBytes, err := c.send(ctx, "{{.Method}}", expand("{{.Path}}"{{genParamNames .PathParams}}){{if .QueryParams}}+query(map[string]any{ {{range .QueryParams}}{{if .Required}}"{{.ParamName}}": {{.GoVariableName}}, {{end}}{{end}} }){{end}}, {{if .HasBody}}body{{else}}nil{{end}}, reqEditors)
         if err != nil {
           return nil, err
         }

@@ -14,6 +14,11 @@ output-options:
   name-normalizer: ToCamelCaseWithInitialisms
   additional-initialisms: [SKU]
   prefer-skip-optional-pointer-on-container-types: true
+  # By default, a nullable field that is nil is sent as null, which deletes its value in a patch.
+  struct-tags:
+    tags:
+      - name: json
+        template: '{{.FieldName}}{{if .OmitZero}},omitzero{{else if or .OmitEmpty .IsOptional}},omitempty{{end}}'
   exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent, CartMergedEvent]
   # The generated interfaces must not gain methods, because other programs mock them. See oapi-codegen.methods.yaml.
   include-operation-ids: [
@@ -33,8 +38,6 @@ output-options:
       import (
         "bytes"
         "context"
-        "encoding/json"
-        "fmt"
         "io"
         "net/http"
         "net/url"

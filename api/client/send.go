@@ -42,10 +42,11 @@ func (c *ClientWithResponses) send(
 	return response, content, err
 }
 
-// expand replaces each %s in a path with an escaped parameter.
+// expand replaces each {name} in a path with an escaped parameter.
 func expand(path string, parameters ...any) string {
 	for _, p := range parameters {
-		before, after, _ := strings.Cut(path, "%s")
+		before, rest, _ := strings.Cut(path, "{")
+		_, after, _ := strings.Cut(rest, "}")
 		path = before + url.PathEscape(fmt.Sprint(p)) + after
 	}
 	return path

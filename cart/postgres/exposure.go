@@ -44,7 +44,7 @@ func unverifiedServers(c *pgconn.Config) (servers []string) {
 		network, server := pgconn.NetworkAddress(target.Host, target.Port)
 		protected := network == "unix" || target.Host == "localhost" || net.ParseIP(target.Host).IsLoopback()
 		if t := target.TLSConfig; t != nil {
-			protected = !t.InsecureSkipVerify || t.VerifyPeerCertificate != nil // verify-full or verify-ca
+			protected = verifiesServer(t)
 		}
 		if !protected && !slices.Contains(servers, server) {
 			servers = append(servers, server)

@@ -3,22 +3,28 @@ package postgres
 import (
 	"strings"
 	"testing"
+
+	"cartd/internal/testutil/filetest"
 )
 
 func TestUnverified(t *testing.T) {
 	t.Parallel()
+	ownCA, _ := filetest.WriteCertificate(t, t.TempDir(), "ca")
 	for url, want := range map[string]string{
-		"db/cartd":                           "db:5432",
-		"db/cartd?sslmode=disable":           "db:5432",
-		"db/cartd?sslmode=allow":             "db:5432",
-		"db/cartd?sslmode=require":           "db:5432",
-		"db/cartd?sslmode=verify-ca":         "",
-		"a,b/cartd?sslmode=verify-full":      "",
-		"a:1,b:2/cartd":                      "a:1 b:2",
-		"127.0.0.1/cartd":                    "127.0.0.1:5432",
-		"[::1]:1/cartd?sslmode=disable":      "",
-		"localhost,db/cartd?sslmode=disable": "db:5432",
-		"/cartd?host=/run/postgresql":        "",
+		"db/cartd":                                        "db:5432",
+		"db/cartd?sslmode=disable":                        "db:5432",
+		"db/cartd?sslmode=allow":                          "db:5432",
+		"db/cartd?sslmode=require":                        "db:5432",
+		"db/cartd?sslmode=verify-ca":                      "db:5432",
+		"db/cartd?sslmode=verify-ca&sslrootcert=" + ownCA: "",
+		"db/cartd?sslmode=require&sslrootcert=" + ownCA:   "",
+		"db/cartd?sslrootcert=system":                     "",
+		"a,b/cartd?sslmode=verify-full":                   "",
+		"a:1,b:2/cartd":                                   "a:1 b:2",
+		"127.0.0.1/cartd":                                 "127.0.0.1:5432",
+		"[::1]:1/cartd?sslmode=disable":                   "",
+		"localhost,db/cartd?sslmode=disable":              "db:5432",
+		"/cartd?host=/run/postgresql":                     "",
 	} {
 		config, err := parseURL("postgres://" + url)
 		if err != nil {

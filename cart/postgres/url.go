@@ -55,6 +55,9 @@ func parseURL(text string) (*pgxpool.Config, error) {
 	if err := pinClientCertificate(&config.ConnConfig.Config, text); err != nil {
 		return nil, fmt.Errorf("unusable: %w", err)
 	}
+	if err := useSystemRoots(&config.ConnConfig.Config); err != nil {
+		return nil, fmt.Errorf("unusable: %w", err)
+	}
 	return config, nil
 }
 

@@ -54,7 +54,7 @@ func TestModule(t *testing.T) {
 
 	t.Run("replace", func(t *testing.T) {
 		shop := t.TempDir()
-		write(t, filepath.Join(shop, "go.mod"), fmt.Sprintf("module shop\ngo 1.26.0\nrequire cartd v0.0.0\nreplace cartd => %q\n", source))
+		write(t, filepath.Join(shop, "go.mod"), fmt.Sprintf("module shop\ngo 1.27.0\nrequire cartd v0.0.0\nreplace cartd => %q\n", source))
 		write(t, filepath.Join(shop, "shop.go"), `package shop
 			import ("cartd/api/client"; "cartd/cart/sqlite"; "cartd/crdt")
 			var _, _, _ = client.NewClient, sqlite.Open, new(crdt.Delta)`)

@@ -48,7 +48,7 @@ func TestExporterReconnects(t *testing.T) {
 	if export() != second {
 		t.Error("the new connection was not reused")
 	}
-	if n := strings.Count(log.String(), "soon"); n != 1 {
+	if n := strings.Count(log.String(), "OTEL_EXPORTER_OTLP_TIMEOUT"); n != 1 {
 		t.Errorf("the invalid variable was logged %d times, want once:\n%s", n, &log)
 	}
 

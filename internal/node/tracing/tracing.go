@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,7 +106,8 @@ func logOpenTelemetryErrors(log *slog.Logger) {
 	}))
 }
 
-// errorSink is a [logr.LogSink] that logs only errors. It drops their key-value pairs, which may contain credentials.
+// errorSink is a [logr.LogSink] that logs only errors. Of their key-value pairs, which may contain credentials, it keeps
+// only the name of an invalid variable.
 type errorSink struct {
 	log    *slog.Logger
 	logged *sync.Map // the texts of the errors so far; each new exporter reads the same variables again
@@ -117,7 +119,14 @@ func (c errorSink) Enabled(int) bool { return false }
 
 func (c errorSink) Info(int, string, ...any) {}
 
-func (c errorSink) Error(err error, what string, _ ...any) {
+func (c errorSink) Error(err error, what string, pairs ...any) {
+	for pair := range slices.Chunk(pairs, 2) {
+		namesVariable := len(pair) == 2 && pair[0] == "environment variable"
+		if namesVariable {
+			what = fmt.Sprintf("%v: %s", pair[1], what)
+		}
+	}
+
 	err = fmt.Errorf("%s: %w", what, err)
 	if _, repeated := c.logged.LoadOrStore(err.Error(), nil); !repeated {
 		c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", err)
