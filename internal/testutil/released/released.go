@@ -44,6 +44,10 @@ var (
 	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth}
 )
 
+// toolchain is the version of Go that the releases were made with. They behave differently with a later one: with Go 1.27, they
+// cannot read their own sales files. The go command downloads it.
+const toolchain = "go1.26.8"
+
 // Latest returns the newest release, which is the one before this build.
 func Latest() Release { return All[len(All)-1] }
 
@@ -106,7 +110,7 @@ func (r Release) dist(tb testing.TB, name string) string {
 		root := output(tb, ".", "git", "rev-parse", "--show-toplevel")
 		output(tb, clone, "git", "clone", "--shared", "--no-checkout", root, ".")
 		output(tb, clone, "git", "checkout", r.Commit)
-		output(tb, clone, "deploy/package/dist", "v"+r.Version, dir, "amd64")
+		output(tb, clone, "env", "GOTOOLCHAIN="+toolchain, "deploy/package/dist", "v"+r.Version, dir, "amd64")
 	})
 }
 
@@ -115,7 +119,7 @@ func (r Release) build(tb testing.TB, program string) string {
 	building.Lock()
 	defer building.Unlock()
 	return r.cached(tb, program, func(dir string) {
-		output(tb, r.Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/"+program)
+		output(tb, r.Sources(tb), "env", "GOTOOLCHAIN="+toolchain, "go", "build", "-buildvcs=false", "-o", dir, "./cmd/"+program)
 	})
 }
 

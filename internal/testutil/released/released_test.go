@@ -1,6 +1,7 @@
 package released
 
 import (
+	"debug/buildinfo"
 	"strings"
 	"testing"
 
@@ -11,8 +12,19 @@ import (
 func TestReleasesBuild(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	for _, release := range All {
-		if help := output(t, ".", release.Program(t), "--help"); !strings.Contains(help, "cartd [command]") {
-			t.Errorf("%s: cartd --help printed %q", release.Commit, help)
-		}
+		t.Run(release.Name(), func(t *testing.T) {
+			program := release.Program(t)
+			if help := output(t, ".", program, "--help"); !strings.Contains(help, "cartd [command]") {
+				t.Errorf("cartd --help printed %q", help)
+			}
+
+			info, err := buildinfo.ReadFile(program)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if info.GoVersion != toolchain {
+				t.Errorf("%s was built with %s, want %s; delete it", program, info.GoVersion, toolchain)
+			}
+		})
 	}
 }
