@@ -82,6 +82,7 @@ export class Remote {
       return;
     }
     if (url.pathname.startsWith('/v1/')) await setTimeout(this.latency);
+    if (outgoing.destroyed) return response.destroy(); // pipeline throws if the client has disconnected
     pipeline(response, outgoing.writeHead(statusCode, headers), () => {});
   }
 }

@@ -21,6 +21,7 @@ const recorder = createServer({ maxHeaderSize: 64 << 10 }, (incoming, outgoing) 
   const { method, url, headers } = incoming;
   passed.push({ method, url, headers });
   const forwarded = request(node + url, { method, headers }, (response) => {
+    if (outgoing.destroyed) return response.destroy(); // pipeline throws if the client has disconnected
     pipeline(response, outgoing.writeHead(response.statusCode, response.headers), () => {});
   });
   incoming.pipe(forwarded.on('error', () => outgoing.destroy()));

@@ -84,6 +84,7 @@ export async function startProxy(t, cartd) {
     if (fault?.status) return outgoing.writeHead(fault.status, fault.headers).end(fault.body);
     const passed = request(cartd.url + url, { method, headers }, (response) => {
       seen.status = response.statusCode;
+      if (outgoing.destroyed) return response.destroy(); // pipeline throws if the client has disconnected
       outgoing.writeHead(response.statusCode, response.headers);
       if (fault !== 'cut') return pipeline(response, outgoing, () => {});
       response.resume();

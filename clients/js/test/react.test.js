@@ -57,6 +57,7 @@ async function storefront(t) {
   const server = createServer(async (incoming, outgoing) => {
     const { method, url, headers } = incoming;
     const response = await respond(new Request(`http://${headers.host}${url}`, { method, headers, body: method === 'GET' ? undefined : await buffer(incoming) }));
+    if (outgoing.destroyed) return response.body?.cancel(); // pipeline throws if the client has disconnected
     outgoing.writeHead(response.status, [...response.headers].flat());
     pipeline(response.body ? Readable.fromWeb(response.body) : [], outgoing, () => {});
   });
