@@ -195,7 +195,6 @@ test('a tab of the previous release sends new commands, and leaves edits to a ne
   const old = await open(t, options, released);
   assert.deepEqual(quantities(await old.add(tee)), { MUG: 1, TEE: 1 });
   const cart = await open(t, options);
-  // Node has no Web Locks, so two copies of the client must take turns at the store.
   await cart.refresh();
   await until(() => old.current.discount_codes.length);
   assert.deepEqual([old.refused, cart.refused, cart.pending], [[], [], []]);

@@ -1,8 +1,10 @@
 // Tests `createCartHandler` and its routes against a real cartd.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
-import { problem, quantities } from './harness.js';
+import { pathToFileURL } from 'node:url';
+import { app, problem, quantities } from './harness.js';
 import { problemOf, sdk, startShop } from './server-harness.js';
 
 const shop = await startShop('--ucp-url=https://cart.shop.test', '--ucp-cart-url=https://shop.test/cart#cartd={code}', '--ucp-currency=EUR');
@@ -93,6 +95,13 @@ describe('cookies', () => {
     const Cookie = headers.getSetCookie().map((cookie) => cookie.split(';')[0]).join('; ');
     assert.deepEqual(await contents({ carts: carts.for(new Request('https://shop.test', { headers: { Cookie } })) }), { MUG: 1 });
     await assert.rejects(carts.get(), /use carts.for/);
+  });
+
+  test('values are escaped as in earlier releases', async () => {
+    const headers = new Headers();
+    const { jarOf } = await import(new URL('jar.js', pathToFileURL(createRequire(`${app}/`).resolve('cartd-client/server'))));
+    jarOf(new Request('https://shop.test'), headers).set('name', 'a+b/c=', { path: '/', maxAge: 1 });
+    assert.deepEqual(headers.getSetCookie(), ['name=a%2Bb%2Fc%3D; Max-Age=1; Path=/']);
   });
 
   test('a first command fails clearly while cookies are read-only', async () => {

@@ -1,5 +1,5 @@
 // Access to the cookies of one request, in any framework.
-import { parse, serialize } from 'cookie';
+import { parseCookie, stringifySetCookie } from 'cookie';
 
 export interface CookieAttributes {
   path: string;
@@ -20,13 +20,15 @@ export interface CookieJar {
 
 /** Returns a jar that reads the cookies of `request` and appends changes to `responseHeaders`, or is read-only. */
 export function jarOf(request: Request, responseHeaders?: Headers): CookieJar {
-  const values = parse(request.headers.get('Cookie') ?? '');
+  const values = parseCookie(request.headers.get('Cookie') ?? '');
   return {
     get: (name) => values[name],
     getAll: () => Object.keys(values).map((name) => ({ name })),
     set(name, value, attributes) {
       if (!responseHeaders) throw new TypeError('no response headers were passed to carts.for');
-      responseHeaders.append('Set-Cookie', serialize(name, value, attributes));
+      // The library's default leaves characters such as `+` and `=` unescaped, which other readers of the cookie may misread.
+      const header = stringifySetCookie({ ...attributes, name, value }, { encode: encodeURIComponent });
+      responseHeaders.append('Set-Cookie', header);
       values[name] = value;
     },
   };
