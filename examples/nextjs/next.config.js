@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 
 /** @type {import('next').NextConfig} */
 export default {
-  serverExternalPackages: ['node-sqlite3-wasm', 'stripe'],
+  serverExternalPackages: ['stripe'],
 
   // Without these, Next.js writes an AGENTS.md into this directory, and may look for its own updates online.
   agentRules: false,

@@ -1,7 +1,7 @@
 // The shop's own database. cartd never reads it.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import sqlite from 'node-sqlite3-wasm';
+import { DatabaseSync } from 'node:sqlite';
 
 const schema = `
   CREATE TABLE IF NOT EXISTS products (sku TEXT PRIMARY KEY, title TEXT, description TEXT, price INTEGER, stock INTEGER);
@@ -19,7 +19,7 @@ const schema = `
     ('HONEY', 'Heather honey', 'From the moor, 250 g', 750, 500);
 `;
 
-/** @type {InstanceType<typeof sqlite.Database> | undefined} */
+/** @type {DatabaseSync | undefined} */
 let database;
 
 /** Returns the database, which it creates on first use. */
@@ -27,10 +27,10 @@ export function db() {
   if (database) return database;
   const directory = process.env.SHOP_DATA ?? '.data';
   mkdirSync(directory, { recursive: true });
-  const opened = new sqlite.Database(join(directory, 'shop.db'));
-  opened.exec(`PRAGMA busy_timeout = 2000; ${schema}`);
+  const opened = new DatabaseSync(join(directory, 'shop.db'), { timeout: 2000 });
+  opened.exec(schema);
   // `booked` counts the units of saved orders. It is added separately, because an existing database may not have it.
-  const hasBooked = opened.get("SELECT 1 FROM pragma_table_info('products') WHERE name = 'booked'");
+  const hasBooked = opened.prepare("SELECT 1 FROM pragma_table_info('products') WHERE name = 'booked'").get();
   if (!hasBooked) opened.exec('ALTER TABLE products ADD COLUMN booked INTEGER NOT NULL DEFAULT 0');
   return (database = opened);
 }

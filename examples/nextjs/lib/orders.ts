@@ -8,11 +8,11 @@ import { db } from './db';
 export function saveOrder(checkout: Checkout) {
   db().exec('BEGIN IMMEDIATE');
   try {
-    const { changes } = db().run('INSERT OR IGNORE INTO orders (checkout_id, checkout) VALUES (?, ?)', [checkout.id, JSON.stringify(checkout)]);
+    const { changes } = db().prepare('INSERT OR IGNORE INTO orders (checkout_id, checkout) VALUES (?, ?)').run(checkout.id, JSON.stringify(checkout));
     const holds = changes ? checkout.holds : [];
     for (const { key, quantity } of holds ?? []) {
       if (!key?.startsWith('sku:')) continue;
-      db().run('UPDATE products SET stock = stock - ?, booked = booked + ? WHERE sku = ?', [quantity, quantity, key.slice('sku:'.length)]);
+      db().prepare('UPDATE products SET stock = stock - ?, booked = booked + ? WHERE sku = ?').run(quantity, quantity, key.slice('sku:'.length));
     }
     db().exec('COMMIT');
   } catch (error) {
@@ -22,6 +22,6 @@ export function saveOrder(checkout: Checkout) {
 }
 
 export function findOrder(checkoutId: string) {
-  const row = db().get('SELECT * FROM orders WHERE checkout_id = ?', checkoutId) as { number: number; checkout: string } | null;
+  const row = db().prepare('SELECT * FROM orders WHERE checkout_id = ?').get(checkoutId) as { number: number; checkout: string } | undefined;
   return row && { number: 1000 + row.number, checkout: JSON.parse(row.checkout) as Checkout };
 }

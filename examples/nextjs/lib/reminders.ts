@@ -5,9 +5,9 @@ import { shopURL } from './settings';
 
 /** Reminds a shopper of an abandoned cart. A real shop sends an email instead of printing it. */
 export async function sendReminder(cart: Cart, event: WebhookEvent) {
-  if (!cart.email || db().get('SELECT 1 FROM reminders WHERE event_id = ?', event.id)) return;
+  if (!cart.email || db().prepare('SELECT 1 FROM reminders WHERE event_id = ?').get(event.id)) return;
   // A customer finds the cart by logging in. A guest needs a secret.
   const path = cart.customer_id ? '/login' : `/reminder/${(await carts.createReminder(cart.id)).code}`;
   console.log(`Reminder for ${cart.email}: your cart is waiting at ${shopURL}${path}`);
-  db().run('INSERT OR IGNORE INTO reminders VALUES (?)', event.id);
+  db().prepare('INSERT OR IGNORE INTO reminders VALUES (?)').run(event.id);
 }

@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -24,7 +24,7 @@ function run(/** @type {string} */ cwd, /** @type {string} */ command, /** @type
   try {
     execFileSync(command, args, { cwd, stdio: 'inherit' });
   } catch (error) {
-    exit(/** @type {{ code?: string }} */ (error).code === 'ENOENT' ? `Cannot find ${command}. The example needs Node 20.9 and Go.` : `${command} failed.`);
+    exit(/** @type {{ code?: string }} */ (error).code === 'ENOENT' ? `Cannot find ${command}. The example needs Node 26 and Go.` : `${command} failed.`);
   }
 }
 
@@ -53,7 +53,6 @@ for (const needed of [port, cartdPort, stripePort]) {
   probe.close();
 }
 mkdirSync(data, { recursive: true });
-rmSync(join(data, 'shop.db.lock'), { recursive: true, force: true }); // The SQLite driver leaves it behind if it is killed.
 
 env.NEXT_TELEMETRY_DISABLED = '1';
 for (const directory of [client, '.']) {
