@@ -19,7 +19,7 @@ func TestStreamsLeaveConnectionsFree(t *testing.T) {
 func TestManyShortHeadersAreAccepted(t *testing.T) {
 	n := mustStart(t, standaloneConfig(t))
 
-	for _, url := range []string{"http://" + n.Addr().String() + "/readyz", "http://" + n.AdminAddr().String() + "/healthz"} {
+	for _, url := range []string{"http://" + n.Addr().String() + "/readyz", "http://" + n.AdminAddr().String() + "/readyz"} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 		mustSucceed(t, err)
 		request.Header["Cookie"] = slices.Repeat([]string{"a=1"}, 2*http.DefaultMaxHeaderValueCount)
