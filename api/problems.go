@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -167,9 +168,7 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if wait := p.kind.retryAfter(); wait != "" {
 		h.Set("Retry-After", wait)
 	}
-	for name, values := range p.header {
-		h[name] = values
-	}
+	maps.Copy(h, p.header)
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")
 	b := make([]byte, 0, 512)

@@ -228,7 +228,7 @@ func TestJoinOfVectors(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		a, b := vector.Draw(t, "a"), vector.Draw(t, "b")
 		z := a.Join(b)
-		for r := ReplicaID(0); r < 7; r++ {
+		for r := range ReplicaID(7) {
 			if want := max(a.Get(r), b.Get(r)); z.Get(r) != want {
 				t.Fatalf("%v and %v join to %v", a, b, z)
 			}

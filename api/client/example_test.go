@@ -54,8 +54,7 @@ func Example() {
 
 	// A rejected request returns a *client.Problem.
 	_, err = carts.UpdateLineItemWithResponse(ctx, id, added.JSON200.LineItems[0].ID, client.LineItemPatch{Quantity: new(10_000)})
-	var problem *client.Problem
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		fmt.Println(problem.Type, problem.Errors[0].Pointer)
 	}
 	// Output:

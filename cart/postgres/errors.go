@@ -81,8 +81,7 @@ func isRejection(err error) bool {
 
 // isTimeout reports whether a statement timed out on the server or the client, or could not get a lock.
 func isTimeout(err error) bool {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code == "57014" || e.Code == "55P03"
 	}
 	return isClientTimeout(err)
@@ -129,12 +128,10 @@ func mayBeSetUpLater(err error) bool {
 // isBrokenConn reports whether a connection was lost. The driver either wraps the error from the network or the server,
 // or reports that it has already closed the connection.
 func isBrokenConn(err error) bool {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code == "57P01" || e.Code == "57P02" || isSessionTimeout(err) // shutdown, termination or crash
 	}
-	var scan pgx.ScanArgError
-	if errors.As(err, &scan) {
+	if _, ok := errors.AsType[pgx.ScanArgError](err); ok {
 		return false
 	}
 	var network net.Error

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"math/bits"
+	"slices"
 
 	"cartd/crdt"
 )
@@ -20,8 +21,8 @@ type coverage struct {
 func newCoverage(whole crdt.VV) coverage {
 	leading := bits.Len(uint(len(whole)))
 	c := coverage{whole, make([]uint64, len(whole)), make([]int32, 1<<leading), 64 - leading}
-	for i := len(whole) - 1; i >= 0; i-- {
-		c.first[whole[i].Replica>>c.shift] = int32(i)
+	for i, w := range slices.Backward(whole) {
+		c.first[w.Replica>>c.shift] = int32(i)
 	}
 	return c
 }

@@ -171,7 +171,7 @@ func TestRepriceLeavesADormantCart(t *testing.T) {
 
 func TestNotForSaleError(t *testing.T) {
 	var lines []LineView
-	for _, sku := range strings.Fields("A A B C D E F G") {
+	for sku := range strings.FieldsSeq("A A B C D E F G") {
 		lines = append(lines, LineView{SKU: sku})
 	}
 	e, ok := errors.AsType[*Error](&NotForSaleError{lines})

@@ -66,7 +66,7 @@ func TestReplayOfRepeatedChanges(t *testing.T) {
 // TestRepeatedCrashes restarts with each file active, and with two headers that have the same batch number.
 func TestRepeatedCrashes(t *testing.T) {
 	r := openRig(t)
-	for _, step := range strings.Fields("commit round crash commit crash commit round commit crash commit round crash commit crash") {
+	for step := range strings.FieldsSeq("commit round crash commit crash commit round commit crash commit round crash commit crash") {
 		switch step {
 		case "commit":
 			r.must(step, r.commit(r.newCart().add(t, "apples")))

@@ -96,8 +96,7 @@ Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in C
 		message += "; see " + cmd.CommandPath() + " --help"
 	}
 	fmt.Fprintf(stderr, "cartload: %s\n", message)
-	var e *exit
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*exit](err); ok {
 		return e.code
 	}
 	return exitUsage

@@ -54,8 +54,7 @@ func runWithStreams(ctx context.Context, args, environ []string, stdin io.Reader
 	if err == nil {
 		return 0
 	}
-	var code exitCode
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[exitCode](err); ok {
 		return int(code)
 	}
 	fmt.Fprintln(stderr, "cartd:", err)

@@ -47,8 +47,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 
 // flagError converts a flag parsing error to a usage error. For an unknown flag, it suggests the closest known one.
 func flagError(cmd *cobra.Command, err error) error {
-	var unknown *pflag.NotExistError
-	if errors.As(err, &unknown) {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" { // pflag parses -region as the shorthands -r -e -g …
 			name, _, _ = strings.Cut(letters, "=")

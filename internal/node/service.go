@@ -71,8 +71,7 @@ func (n *Node) startService(ctx context.Context) error {
 	}
 	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service, n.service}
 	if err := n.region.Start(ctx); err != nil {
-		var l *gossip.ListenError
-		if errors.As(err, &l) {
+		if l, ok := errors.AsType[*gossip.ListenError](err); ok {
 			return fmt.Errorf("--%s-listen: %w", l.Port, l.Err)
 		}
 		return err

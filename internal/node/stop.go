@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"cartd/cart"
@@ -37,8 +38,8 @@ func (n *Node) onStop(timeout time.Duration, do func(context.Context) error) {
 func (n *Node) Stop() error {
 	n.halt()
 	var errs []error
-	for i := len(n.stops) - 1; i >= 0; i-- {
-		errs = append(errs, runWithTimeout(n.stops[i].timeout, n.stops[i].do))
+	for _, step := range slices.Backward(n.stops) {
+		errs = append(errs, runWithTimeout(step.timeout, step.do))
 	}
 	n.stops = nil
 	return errors.Join(errs...)

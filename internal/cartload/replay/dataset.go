@@ -147,8 +147,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 // csvError formats an encoding/csv error as "file:line: message". above is the number of lines consumed before the CSV
 // reader started.
 func csvError(file string, above int, err error) error {
-	var parse *csv.ParseError
-	if errors.As(err, &parse) {
+	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
 		return fmt.Errorf("%s:%d: %w", file, above+parse.Line, parse.Err)
 	}
 	return fmt.Errorf("%s: %w", file, err)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"testing"
 )
@@ -22,9 +23,7 @@ func pack(t testing.TB, rows, shared string, parts map[string]string) []byte {
 		"xl/t.xml": `<sst ` + mainSpace + ` count="99999999999">` + shared + `</sst>`,
 		"xl/f.xml": `<styleSheet><cellXfs><xf/><xf numFmtId="14"/><xf numFmtId="1"/></cellXfs></styleSheet>`,
 	}
-	for name, content := range parts {
-		all[name] = content
-	}
+	maps.Copy(all, parts)
 	var file bytes.Buffer
 	w := zip.NewWriter(&file)
 	for name, content := range all {

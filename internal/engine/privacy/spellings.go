@@ -26,11 +26,11 @@ var domains = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.Stric
 func SpellingsOf(email string) Spellings {
 	email = rules.Trim(email)
 	all := Spellings{email}
-	at := strings.LastIndexByte(email, '@')
-	if at < 0 {
+	local, givenDomain, found := strings.CutLast(email, "@")
+	if !found {
 		return all
 	}
-	local, domainForms := email[:at], spellingsOfDomain(email[at+1:])
+	domainForms := spellingsOfDomain(givenDomain)
 	for _, name := range slices.Concat(normalForms(local), normalForms(strings.ReplaceAll(local, " ", "+"))) {
 		for _, domain := range domainForms {
 			if spelling := name + "@" + domain; !all.Has(spelling) {
@@ -62,12 +62,11 @@ var deviations = strings.NewReplacer("ß", "ss", "ς", "σ", "\u200c", "", "\u20
 // TransitionalForm returns the address that Chromium's email fields submit instead of email, such as ada@strasse.example for
 // ada@straße.example. That is another domain, so it may be another person's address. It reports false if there is no such form.
 func TransitionalForm(email string) (string, bool) {
-	email = rules.Trim(email)
-	at := strings.LastIndexByte(email, '@')
-	if at < 0 {
+	local, givenDomain, found := strings.CutLast(rules.Trim(email), "@")
+	if !found {
 		return "", false
 	}
-	domain, err := domains.ToUnicode(email[at+1:])
+	domain, err := domains.ToUnicode(givenDomain)
 	if err != nil {
 		return "", false
 	}
@@ -75,7 +74,7 @@ func TransitionalForm(email string) (string, bool) {
 	if converted == domain {
 		return "", false
 	}
-	return email[:at+1] + converted, true
+	return local + "@" + converted, true
 }
 
 func normalForms(text string) []string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"reflect"
@@ -95,9 +96,7 @@ func withPair(t *testing.T, test func(*testing.T, *pair)) {
 			case "/panic":
 				panic("bug")
 			}
-			for name, values := range r.Header {
-				w.Header()[name] = values
-			}
+			maps.Copy(w.Header(), r.Header)
 			w.Header().Set("Request", r.Method+" "+r.Host+r.URL.RequestURI())
 			w.WriteHeader(http.StatusCreated)
 			_, _ = io.Copy(w, r.Body)

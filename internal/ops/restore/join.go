@@ -188,8 +188,7 @@ func (r *restoration) commit(ctx context.Context) error {
 			break
 		}
 	}
-	var rejection store.RefusedError
-	if errors.As(err, &rejection) {
+	if rejection, ok := errors.AsType[store.RefusedError](err); ok {
 		err = nil
 		for id, why := range rejection.Carts {
 			r.rejected++

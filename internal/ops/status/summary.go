@@ -147,7 +147,7 @@ func (g group) lines(asked int, withEnd bool) []string {
 	const margin = 13
 	var lines []string
 	line := fmt.Sprintf("  %-9s ", g.About)
-	for _, word := range strings.Fields(where + g.String()) { // also removes the line breaks in errors
+	for word := range strings.FieldsSeq(where + g.String()) { // also removes the line breaks in errors
 		if long := []rune(word); len(long) > screenWidth-margin {
 			word = string(long[:screenWidth-margin-1]) + "…"
 		}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -114,8 +115,8 @@ func binaries() (string, error) {
 		}
 		found = append(found, path)
 	}
-	for i := len(found) - 1; i >= 0; i-- {
-		dir := filepath.Dir(found[i])
+	for _, f := range slices.Backward(found) {
+		dir := filepath.Dir(f)
 		if _, err := os.Stat(filepath.Join(dir, "postgres")); err == nil {
 			return dir, nil
 		}

@@ -173,7 +173,7 @@ func TestOpenTelemetryVariables(t *testing.T) {
 			if len(collector.spans) == 0 {
 				t.Error("the collector received no spans")
 			}
-			for _, want := range strings.Fields(test.resource) {
+			for want := range strings.FieldsSeq(test.resource) {
 				if !slices.Contains(collector.resources, want) {
 					t.Errorf("resource attribute %s is missing from %q", want, collector.resources)
 				}
