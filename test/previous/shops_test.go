@@ -28,8 +28,8 @@ func TestStaticShop(t *testing.T) {
 // TestNextShop runs the release's Next.js shop and its tests, with the release's client, against three nodes of this build.
 func TestNextShop(t *testing.T) {
 	// The excluded scenario measures the shop's response times while no node is running. Node also runs a test if its
-	// parent matches, so the pattern excludes the root too.
-	const scenarios = "^(?!<root>|with cartd stopped)"
+	// parent matches, so the pattern excludes the root too, and its empty path.
+	const scenarios = "^(?!$|<root>|with cartd stopped)"
 
 	root := patientRelease(t)
 	for _, dir := range []string{"clients/js", "examples/nextjs", "test/example"} {

@@ -29,11 +29,22 @@ var longerTimeouts = map[released.Release][]edit{
 	},
 }
 
-// patientRelease returns a copy of the release's sources with longer timeouts.
+// pipelineGuards lists the test servers in each release that pipe a response to a client that may have disconnected. In
+// Node.js 26, stream.pipeline then throws.
+var pipelineGuards = map[released.Release][]edit{
+	released.Tenth: {
+		{"clients/js/test/harness.js", "if (fault !== 'cut')", "if (outgoing.destroyed) return response.destroy();\nif (fault !== 'cut')"},
+		{"clients/js/test/react.test.js", "pipeline(response.body", "if (outgoing.destroyed) return response.body?.cancel();\npipeline(response.body"},
+		{"test/browser/remote.js", "pipeline(response,", "if (outgoing.destroyed) return response.destroy();\npipeline(response,"},
+	},
+}
+
+// patientRelease returns a copy of the release's sources whose tests tolerate a busy machine.
 func patientRelease(t *testing.T) string {
 	t.Helper()
 	root := copyRelease(t)
 	applyEdits(t, root, longerTimeouts[released.Latest()])
+	applyEdits(t, root, pipelineGuards[released.Latest()])
 	return root
 }
 
