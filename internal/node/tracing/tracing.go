@@ -106,8 +106,8 @@ func logOpenTelemetryErrors(log *slog.Logger) {
 	}))
 }
 
-// errorSink is a [logr.LogSink] that logs only errors. Of their key-value pairs, which may contain credentials, it keeps
-// only the name of an invalid variable.
+// errorSink is a [logr.LogSink] that logs errors, and warnings about variables. Of their key-value pairs, which may contain
+// credentials, it keeps only the variable's name.
 type errorSink struct {
 	log    *slog.Logger
 	logged *sync.Map // the texts of the errors so far; each new exporter reads the same variables again
@@ -115,19 +115,25 @@ type errorSink struct {
 
 func (c errorSink) Init(logr.RuntimeInfo) {}
 
-func (c errorSink) Enabled(int) bool { return false }
+// warningLevel is the verbosity of OpenTelemetry's warnings.
+const warningLevel = 1
 
-func (c errorSink) Info(int, string, ...any) {}
+func (c errorSink) Enabled(level int) bool { return level <= warningLevel }
+
+func (c errorSink) Info(_ int, what string, pairs ...any) {
+	if name := variableIn(pairs); name != "" {
+		c.logOnce(fmt.Errorf("%s: %s", name, what))
+	}
+}
 
 func (c errorSink) Error(err error, what string, pairs ...any) {
-	for pair := range slices.Chunk(pairs, 2) {
-		namesVariable := len(pair) == 2 && pair[0] == "environment variable"
-		if namesVariable {
-			what = fmt.Sprintf("%v: %s", pair[1], what)
-		}
+	if name := variableIn(pairs); name != "" {
+		what = name + ": " + what
 	}
+	c.logOnce(fmt.Errorf("%s: %w", what, err))
+}
 
-	err = fmt.Errorf("%s: %w", what, err)
+func (c errorSink) logOnce(err error) {
 	if _, repeated := c.logged.LoadOrStore(err.Error(), nil); !repeated {
 		c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", err)
 	}
@@ -136,6 +142,17 @@ func (c errorSink) Error(err error, what string, pairs ...any) {
 func (c errorSink) WithValues(...any) logr.LogSink { return c }
 
 func (c errorSink) WithName(string) logr.LogSink { return c }
+
+// variableIn returns the name of the environment variable that a message is about, or "" if there is none.
+func variableIn(pairs []any) string {
+	for pair := range slices.Chunk(pairs, 2) {
+		namesVariable := len(pair) == 2 && pair[0] == "environment variable"
+		if namesVariable {
+			return fmt.Sprint(pair[1])
+		}
+	}
+	return ""
+}
 
 // maxQueuedSpans bounds the size of the span queue, because the whole queue is allocated up front.
 const maxQueuedSpans = 1 << 24

@@ -136,14 +136,14 @@ func TestOpenTelemetryVariables(t *testing.T) {
 	certificate, _ := filetest.WriteCertificate(t, t.TempDir(), "collector")
 	for _, test := range []struct{ variable, resource, logged string }{
 		{"OTEL_RESOURCE_ATTRIBUTES=team=shop,", "team=shop", "OTEL_RESOURCE_ATTRIBUTES"},
-		{"OTEL_RESOURCE_ATTRIBUTES=team,tier=50%25, zone = b", "tier=50% zone=b", "[team]"},
+		{"OTEL_RESOURCE_ATTRIBUTES=secret,tier=50%25, zone = b", "tier=50% zone=b", "missing value"},
 		{"OTEL_RESOURCE_ATTRIBUTES=,", "service.name=cartd", "OTEL_RESOURCE_ATTRIBUTES"},
 		{"OTEL_SERVICE_NAME=carts", "service.name=carts", ""},
 		{"OTEL_EXPORTER_OTLP_CERTIFICATE=" + certificate, "", ""},
 		{"OTEL_EXPORTER_OTLP_CERTIFICATE=./none", "", "./none"},
 		{"OTEL_EXPORTER_OTLP_HEADERS=secret", "", "parse headers"},
-		{"OTEL_EXPORTER_OTLP_TIMEOUT=5s", "", "parse duration"},
-		{"OTEL_TRACES_SAMPLER=sometimes", "", "unsupported sampler: sometimes"},
+		{"OTEL_EXPORTER_OTLP_TIMEOUT=5s", "", "OTEL_EXPORTER_OTLP_TIMEOUT: parse duration"},
+		{"OTEL_TRACES_SAMPLER=secret", "", "unsupported sampler"},
 		{"OTEL_BSP_SCHEDULE_DELAY=0", "", "OTEL_BSP_"},
 		{"OTEL_BSP_MAX_QUEUE_SIZE=-1", "", "OTEL_BSP_"},
 		{"OTEL_BSP_MAX_QUEUE_SIZE=99999999999999", "", "OTEL_BSP_"},
