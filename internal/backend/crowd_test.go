@@ -52,6 +52,10 @@ type crowdRun struct {
 
 	quotes, lost, buyers, orders atomic.Int64
 
+	// Goroutines that wake at the same instant draw from random in any order. Arrivals have a generator of their own, so that
+	// a seed fixes them.
+	arrivals *rand.Rand
+
 	mu     sync.Mutex
 	random *rand.Rand
 	pages  []time.Duration // how long each waited for a worker
@@ -60,7 +64,8 @@ type crowdRun struct {
 func (c crowd) start(t *testing.T) *crowdRun { return c.startWithLimit(t, 0) }
 
 func (c crowd) startWithLimit(t *testing.T, concurrency int) *crowdRun {
-	r := &crowdRun{crowd: c, t: t, began: time.Now(), busy: make(chan struct{}, c.workers), random: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
+	r := &crowdRun{crowd: c, t: t, began: time.Now(), busy: make(chan struct{}, c.workers)}
+	r.seed(testutil.Rand(t))
 	shop := newShop(t, func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
 		r.work(strings.Contains(string(body), "Berlin"))
@@ -77,6 +82,12 @@ func (c crowd) startWithLimit(t *testing.T, concurrency int) *crowdRun {
 		r.carts[at] = cartAt(t, at)
 	}
 	return r
+}
+
+// seed derives the run's generators from source.
+func (r *crowdRun) seed(source *rand.Rand) {
+	r.arrivals = rand.New(rand.NewPCG(source.Uint64(), 0))
+	r.random = rand.New(rand.NewPCG(source.Uint64(), 0))
 }
 
 func (r *crowdRun) luck() float64 {
@@ -143,7 +154,7 @@ func (r *crowdRun) viewPage() {
 }
 
 func (r *crowdRun) nextArrival() time.Duration {
-	luck := r.luck()
+	luck := r.arrivals.Float64()
 	gap := 2 * luck
 	if r.poisson {
 		gap = -math.Log(1 - luck)
@@ -203,7 +214,7 @@ func TestCrowdBuysFromASmallBackEnd(t *testing.T) {
 			testutil.WantMedianWithin(t, maxPageWait, "p90 of the pages' waits", func(random *rand.Rand) (wait time.Duration) {
 				synctest.Test(t, func(t *testing.T) {
 					r := test.start(t)
-					r.random = random
+					r.seed(random)
 					r.run(time.Minute)
 
 					wait = r.slowPage()
@@ -300,7 +311,7 @@ func TestQuotesReturnAfterRepeatedStalls(t *testing.T) {
 	testutil.WantMedianWithin(t, 2*2*stall, "the lost quotes, as time without quotes", func(random *rand.Rand) (lost time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
 			r := crowd{workers: 200, cost: stalls, perSecond: 8}.start(t)
-			r.random = random
+			r.seed(random)
 			r.run(time.Minute)
 
 			lost = time.Minute * time.Duration(r.lost.Load()) / time.Duration(r.quotes.Load())

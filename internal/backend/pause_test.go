@@ -19,7 +19,7 @@ func TestMoreNodesThanWorkersKeepSelling(t *testing.T) {
 	for run := range uint64(runs) {
 		synctest.Test(t, func(t *testing.T) {
 			r := crowd{11, 4, costing(400 * ms), 4}.start(t)
-			r.random = rand.New(rand.NewPCG(testutil.Seed(t), run))
+			r.seed(rand.New(rand.NewPCG(testutil.Seed(t), run)))
 			r.run(time.Minute)
 
 			orders += r.orders.Load()
@@ -45,7 +45,7 @@ func lostAfterAnOutage(t *testing.T, c crowd, run uint64) (lost int64) {
 
 	synctest.Test(t, func(t *testing.T) {
 		r := c.start(t)
-		r.random = rand.New(rand.NewPCG(testutil.Seed(t), run))
+		r.seed(rand.New(rand.NewPCG(testutil.Seed(t), run)))
 		time.AfterFunc(ends+10*time.Second+quote.DefaultTimeout, func() { r.lost.Store(0) }) // earlier quotes have ended by then
 		r.run(70 * time.Second)
 		lost = r.lost.Load()
