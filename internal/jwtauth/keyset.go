@@ -2,15 +2,12 @@ package jwtauth
 
 import (
 	"bytes"
-	"crypto/rsa"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/MicahParks/jwkset"
 )
 
 const (
@@ -33,7 +30,7 @@ var (
 // KeySet holds the keys that verify token signatures: either public keys or one shared secret.
 type KeySet struct {
 	keys   []key
-	jwks   []jwkset.JWKMarshal // the public parts of keys, for saving them
+	jwks   []publicJWK // the public parts of keys, for saving them
 	secret bool
 	digest [sha256.Size]byte
 }
@@ -100,16 +97,16 @@ func ParseKeySet(text []byte) (*KeySet, error) {
 	set, digest := new(KeySet), sha256.New()
 	var skipped []string
 	for i, raw := range listed {
-		jwk, algorithms, err := parseKey(raw)
+		parsed, jwk, err := parseKey(raw)
 		if err != nil {
 			skipped = append(skipped, fmt.Sprintf("; key %d: %v", i+1, err))
 			continue
 		}
-		if err := json.NewEncoder(digest).Encode([]any{jwk.Marshal(), algorithms}); err != nil {
+		if err := json.NewEncoder(digest).Encode([]any{jwk, parsed.algorithms}); err != nil {
 			return nil, err
 		}
-		set.keys = append(set.keys, key{jwk.Marshal().KID, algorithms, jwk.Key()})
-		set.jwks = append(set.jwks, jwk.Marshal())
+		set.keys = append(set.keys, parsed)
+		set.jwks = append(set.jwks, jwk)
 	}
 	set.digest = [sha256.Size]byte(digest.Sum(nil))
 	if len(set.keys) == 0 {
@@ -138,36 +135,4 @@ func listKeys(text []byte) ([]json.RawMessage, error) {
 		return nil, fmt.Errorf("this is an OpenID provider configuration, not a JWK Set; use its jwks_uri, %.200q", document.URI)
 	}
 	return nil, errors.New(notASet)
-}
-
-// parseKey returns the public part of a signing key, and the algorithms that it may verify: the one that it names, or
-// else all for its type.
-func parseKey(raw json.RawMessage) (_ jwkset.JWK, algorithms []string, err error) {
-	var m jwkset.JWKMarshal
-	if err := json.Unmarshal(raw, &m); err != nil {
-		return jwkset.JWK{}, nil, err
-	}
-	signs := slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify) || slices.Contains(m.KEYOPS, jwkset.KeyOpsSign)
-	otherUse := m.USE != "" && m.USE != jwkset.UseSig
-	otherOperations := len(m.KEYOPS) > 0 && !signs
-	if otherUse || otherOperations {
-		return jwkset.JWK{}, nil, errors.New("the key is not for signatures")
-	}
-	if m.KTY == jwkset.KtyRSA {
-		m.CRV = ""
-	}
-	algorithms = algorithmsByType[strings.TrimSpace(m.KTY.String()+" "+m.CRV.String())]
-	namesOtherAlgorithm := m.ALG != "" && !slices.Contains(algorithms, m.ALG.String())
-	if len(algorithms) == 0 || namesOtherAlgorithm {
-		return jwkset.JWK{}, nil, fmt.Errorf("unsupported key type or algorithm: kty %q, crv %q, alg %q", m.KTY, m.CRV, m.ALG)
-	}
-	if m.ALG != "" {
-		algorithms = []string{m.ALG.String()}
-	}
-	public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, CRV: m.CRV, X: m.X, Y: m.Y, N: m.N, E: m.E}
-	jwk, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
-	if k, ok := jwk.Key().(*rsa.PublicKey); ok && k.N.BitLen() < minRSABits {
-		err = fmt.Errorf("the RSA key has %d bits; at least %d are required", k.N.BitLen(), minRSABits)
-	}
-	return jwk, algorithms, err
 }

@@ -56,8 +56,8 @@ func (s signer) token(changes jwt.MapClaims) string {
 }
 
 func (s signer) jwk() string {
-	o := jwkset.JWKOptions{Metadata: jwkset.JWKMetadataOptions{KID: s.id, ALG: jwkset.ALG(s.alg)}}
-	return string(must(json.Marshal(must(jwkset.NewJWKFromKey(s.key.(crypto.Signer).Public(), o)).Marshal())))
+	o := jwkset.JWKOptions{Metadata: jwkset.JWKMetadataOptions{KID: s.id, ALG: jwkset.Alg(s.alg)}}
+	return string(must(json.Marshal(must(jwkset.NewJWKFromKey(s.key.(crypto.Signer).Public(), o)))))
 }
 
 func setOf(keys ...string) []byte { return []byte(`{"keys":[` + strings.Join(keys, ",") + `]}`) }
