@@ -4,47 +4,26 @@ import (
 	"fmt"
 	"go/types"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// caller generates a program that compiles only as long as some packages keep all their exported names, with the same
+// caller generates a program that compiles only as long as a package keeps all its exported names, with the same
 // types. It does not check the values of constants, or unkeyed struct literals.
-//
-// If the packages expose an internal type without an alias, the program imports it to check its members. If its package moves,
-// add it to movedPackages.
 type caller struct {
-	mayGrow  []string                  // interfaces that may gain methods, so the program does not implement them
-	imports  map[string]string         // import names by path
-	aliases  map[string]string         // the names by which the program refers to internal types
-	internal map[string]*types.Package // by import name
-	uses     []string
+	imports map[string]string // import names by path
+	uses    []string
 }
 
-// writeCaller returns the source of a program that uses every exported name of packages.
-func writeCaller(packages []*types.Package, mayGrow ...string) string {
-	c := caller{
-		mayGrow:  mayGrow,
-		imports:  make(map[string]string),
-		aliases:  make(map[string]string),
-		internal: make(map[string]*types.Package),
-	}
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			o := p.Scope().Lookup(name)
-			if _, isType := o.(*types.TypeName); isType && o.Exported() && isInternalType(o.Type()) {
-				c.aliases[types.TypeString(types.Unalias(o.Type()), c.qualify)] = c.qualify(p) + "." + name
-			}
+// writeCaller returns the source of a program that uses every exported name of p.
+func writeCaller(p *types.Package) string {
+	c := caller{imports: make(map[string]string)}
+	for _, name := range p.Scope().Names() {
+		if o := p.Scope().Lookup(name); o.Exported() {
+			c.object(c.qualify(p)+"."+name, o)
 		}
 	}
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			if o := p.Scope().Lookup(name); o.Exported() {
-				c.object(c.qualify(p)+"."+name, o)
-			}
-		}
-	}
+
 	var imports strings.Builder
 	for _, path := range slices.Sorted(maps.Keys(c.imports)) {
 		fmt.Fprintf(&imports, "import %s %q\n", c.imports[path], path)
@@ -52,43 +31,14 @@ func writeCaller(packages []*types.Package, mayGrow ...string) string {
 	return fmt.Sprintf("package main\n%sfunc main() {}\nfunc _() {\n%s\n}\n", &imports, strings.Join(c.uses, "\n"))
 }
 
-func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }
-
-// isInternalType reports whether t, or the target of the alias t, is declared in an internal package.
-func isInternalType(t types.Type) bool {
-	named, ok := types.Unalias(t).(*types.Named)
-	return ok && named.Obj().Pkg() != nil && isInternal(named.Obj().Pkg().Path())
-}
-
 func (c *caller) qualify(p *types.Package) string {
 	name := strings.NewReplacer("cartd/", "", "/", "_", ".", "_", "-", "_").Replace(p.Path())
-	if isInternal(p.Path()) {
-		c.internal[name] = p
-	} else {
-		c.imports[p.Path()] = name
-	}
+	c.imports[p.Path()] = name
 	return name
 }
-
-var qualifiedName = regexp.MustCompile(`\w+\.\w+`)
 
 func (c *caller) typeString(t types.Type) string {
-	text := strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
-	return qualifiedName.ReplaceAllStringFunc(text, c.resolve)
-}
-
-// resolve returns the program's name for a qualified type name. It imports and checks an internal type without an alias.
-func (c *caller) resolve(name string) string {
-	if alias, ok := c.aliases[name]; ok {
-		return alias
-	}
-	importName, typeName, _ := strings.Cut(name, ".")
-	if p, ok := c.internal[importName]; ok {
-		c.imports[p.Path()] = importName
-		c.aliases[name] = name
-		c.object(name, p.Scope().Lookup(typeName))
-	}
-	return name
+	return strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
 }
 
 func (c *caller) use(format string, args ...any) {
@@ -133,7 +83,7 @@ func instantiate(name string, t types.Type) (string, types.Type) {
 }
 
 func (c *caller) typeName(name string, t types.Type) {
-	if alias, ok := t.(*types.Alias); ok && !isInternalType(t) {
+	if alias, ok := t.(*types.Alias); ok {
 		c.assertPointsTo("new("+name+")", alias.Rhs())
 		return
 	}
@@ -152,7 +102,7 @@ func (c *caller) typeName(name string, t types.Type) {
 		}
 		c.fields(t, u)
 	case *types.Interface:
-		if len(methods) == u.NumMethods() && !slices.Contains(c.mayGrow, t.String()) {
+		if len(methods) == u.NumMethods() {
 			c.use("var _ %s = interface{ %s }(nil)", name, strings.Join(methods, "; "))
 		}
 	default:

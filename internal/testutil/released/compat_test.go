@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,58 +15,32 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// mayGrow returns the interfaces that may have more methods than in a release.
-func mayGrow(r Release) []string {
-	// Only cartd implements the interfaces between gossip.Core and cart.Service.
-	names := []string{"cartd/cart.Replicator", "cartd/gossip.Carts"}
-	if r == First { // the second release added its routes to the generated interfaces
-		names = append(names, "cartd/api.ServerInterface", "cartd/api/client.ClientInterface", "cartd/api/client.ClientWithResponsesInterface")
-	}
-	return names
-}
-
-// movedPackages updates the paths of internal packages whose types appear in exported signatures. Outside programs can use
-// those types, but cannot import them, so the paths are not released.
-var movedPackages = strings.NewReplacer(
-	`"cartd/internal/additions"`, `"cartd/internal/engine/additions"`,
-	`"cartd/internal/hold"`, `"cartd/internal/engine/hold"`,
-	`"cartd/internal/logpos"`, `"cartd/internal/engine/logpos"`,
-	`"cartd/internal/privacy"`, `"cartd/internal/engine/privacy"`,
-)
+// publicPackages are the packages that the user docs tell programs to import. The Go names of all others may change freely.
+var publicPackages = []string{"api/client", "api/shop"}
 
 func TestCompat(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
-	module := output(t, ".", "go", "list", "-m") // "make module" changes the module path
-	current := make(map[string]*types.Package)
-	for _, p := range importable(t, testutil.Path()) {
-		current["cartd"+strings.TrimPrefix(p.Path(), module)] = p
-	}
-	for _, release := range All {
-		t.Run(release.Name(), func(t *testing.T) {
-			packages := importable(t, release.Sources(t))
-			checkExports(t, release, packages, module)
-			if unlisted := without(exportedNames("cartd", packages), listedNames(t)); len(unlisted) > 0 {
-				t.Errorf("add these names of the release to %s:\n\n%s", nameList, strings.Join(unlisted, "\n"))
-			}
-			for _, p := range packages {
-				for _, change := range changedTags(p, current[p.Path()]) {
-					t.Error(change)
-				}
+	for _, dir := range publicPackages {
+		t.Run(dir, func(t *testing.T) {
+			before := loadPackage(t, filepath.Join(Latest().Sources(t), dir))
+			checkExports(t, before)
+
+			for _, change := range changedTags(before, loadPackage(t, testutil.Path(dir))) {
+				t.Error(change)
 			}
 		})
 	}
 }
 
-// checkExports compiles a program that uses every name that a release's packages exported against the current module.
-func checkExports(t *testing.T, release Release, packages []*types.Package, module string) {
-	source := writeCaller(packages, mayGrow(release)...)
-	source = movedPackages.Replace(source)
-	source = strings.ReplaceAll(source, `"cartd/`, `"`+module+"/")
-	// The program must appear to be in the module, because it may import internal packages.
+// checkExports compiles a program that uses every exported name of a released package against the current module.
+func checkExports(t *testing.T, p *types.Package) {
+	module := output(t, ".", "go", "list", "-m") // "make module" changes the module path
+	source := strings.ReplaceAll(writeCaller(p), `"cartd/`, `"`+module+"/")
+
 	file := testutil.Path("cmd", "caller", "main.go")
 	overlay := fmt.Sprintf(`{"Replace": {%q: %q}}`, file, filetest.New(t, source))
 	output(t, ".", "go", "build", "-overlay", filetest.New(t, overlay), "-gcflags=-e", "-o", os.DevNull, file)
-	t.Logf("%d lines use %d packages", strings.Count(source, "\n"), len(packages))
+	t.Logf("compiled %d lines", strings.Count(source, "\n"))
 }
 
 const shop = `package shop
@@ -90,14 +65,13 @@ func TestCallerDetectsBreakingChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	source := writeCaller([]*types.Package{before}, "shop.Server")
+	source := writeCaller(before)
 	for _, test := range []struct {
 		from, to string
 		breaks   bool
 	}{
 		{"Units int", "Units, Lines int", false},
 		{"Most = 10", "Most = 20", false},
-		{"Serve()", "Serve(); Stop()", false},
 		{"type Colour uint8", "type Hue uint8; type Colour = Hue", false},
 
 		{"Open", "open", true},
@@ -134,63 +108,14 @@ func TestCallerDetectsBreakingChanges(t *testing.T) {
 	}
 }
 
-func TestCallerChecksAliasesOfInternalTypes(t *testing.T) {
-	shopWith := func(fields string) *types.Package {
-		p, err := typeCheckAs("shop/internal/engine", "package engine; type Status struct{ Next *Status; "+fields+" }", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		shop, err := typeCheck(`package shop; import "shop/internal/engine"; type Status = engine.Status`, singleImporter{p})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return shop
-	}
-	source := writeCaller([]*types.Package{shopWith("Carts int")})
-	for fields, breaks := range map[string]bool{"Carts int": false, "Carts, Lines int": false, "Carts int32": true, "": true} {
-		if _, err := typeCheck(source, singleImporter{shopWith(fields)}); (err != nil) != breaks {
-			t.Errorf("with the fields %q: unexpected type check result: %v", fields, err)
-		}
-	}
-}
-
-func TestCallerChecksInternalTypesWithoutAlias(t *testing.T) {
-	moduleWith := func(fields string) importsByPath {
-		engine, err := typeCheckAs("shop/internal/engine", "package engine; type Hold struct{ Next *Hold; "+fields+" }", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		shop, err := typeCheck(`package shop; import "shop/internal/engine"; var Holds []engine.Hold`, singleImporter{engine})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return importsByPath{engine.Path(): engine, shop.Path(): shop}
-	}
-	source := writeCaller([]*types.Package{moduleWith("Limit int")["shop"]})
-	for fields, breaks := range map[string]bool{"Limit, Sold int": false, "Limit int32": true, "": true} {
-		if _, err := typeCheck(source, moduleWith(fields)); (err != nil) != breaks {
-			t.Errorf("with the fields %q: unexpected type check result: %v", fields, err)
-		}
-	}
-}
-
-// importsByPath is a types.Importer for a fixed set of packages.
-type importsByPath map[string]*types.Package
-
-func (m importsByPath) Import(path string) (*types.Package, error) { return m[path], nil }
-
 // typeCheck checks a package whose import path does not matter.
 func typeCheck(source string, imports types.Importer) (*types.Package, error) {
-	return typeCheckAs("shop", source, imports)
-}
-
-func typeCheckAs(path, source string, imports types.Importer) (*types.Package, error) {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, "", source, 0)
 	if err != nil {
 		return nil, err
 	}
-	return (&types.Config{Importer: imports}).Check(path, files, []*ast.File{file}, nil)
+	return (&types.Config{Importer: imports}).Check("shop", files, []*ast.File{file}, nil)
 }
 
 // singleImporter is a types.Importer that returns the same package for every path.
