@@ -19,7 +19,7 @@ type edit struct{ file, from, to string }
 // longerTimeouts lists the timeouts in each release that a busy machine can exceed. A released test cannot be fixed, so
 // they are raised in a copy. No edit may change an assertion.
 var longerTimeouts = map[released.Release][]edit{
-	released.Tenth: {
+	released.Eleventh: {
 		{"clients/js/test/server.test.js", "writeTimeout: 4000", "writeTimeout: 20_000"},
 		{"clients/js/test/server-pay.test.js", "writeTimeout: 5000", "writeTimeout: 20_000"},
 		{"clients/js/test/server-scenarios.test.js", "['1h', '5s']", "['1h', '20s']"},
@@ -29,22 +29,11 @@ var longerTimeouts = map[released.Release][]edit{
 	},
 }
 
-// pipelineGuards lists the test servers in each release that pipe a response to a client that may have disconnected. In
-// Node.js 26, stream.pipeline then throws.
-var pipelineGuards = map[released.Release][]edit{
-	released.Tenth: {
-		{"clients/js/test/harness.js", "if (fault !== 'cut')", "if (outgoing.destroyed) return response.destroy();\nif (fault !== 'cut')"},
-		{"clients/js/test/react.test.js", "pipeline(response.body", "if (outgoing.destroyed) return response.body?.cancel();\npipeline(response.body"},
-		{"test/browser/remote.js", "pipeline(response,", "if (outgoing.destroyed) return response.destroy();\npipeline(response,"},
-	},
-}
-
 // patientRelease returns a copy of the release's sources whose tests tolerate a busy machine.
 func patientRelease(t *testing.T) string {
 	t.Helper()
 	root := copyRelease(t)
 	applyEdits(t, root, longerTimeouts[released.Latest()])
-	applyEdits(t, root, pipelineGuards[released.Latest()])
 	return root
 }
 

@@ -17,36 +17,43 @@ type Release struct {
 	Version string
 	Commit  string
 	MaxWire int // the newest version of the replication protocol that it speaks
+
+	// Toolchain is the version of Go that the release was made with, which the go command downloads. A release can behave
+	// differently with a later one: with Go 1.27, those up to 0.10.0 cannot read their own sales files.
+	Toolchain string
 }
+
+const (
+	go126 = "go1.26.8"
+	go127 = "go1.27.5"
+)
 
 var (
 	// First supports only guest carts.
-	First = Release{Version: "0.1.0", Commit: "835a449", MaxWire: 1}
+	First = Release{Version: "0.1.0", Commit: "835a449", MaxWire: 1, Toolchain: go126}
 	// Second adds customers, checkout and webhooks.
-	Second = Release{Version: "0.2.0", Commit: "93647b8", MaxWire: 3}
+	Second = Release{Version: "0.2.0", Commit: "93647b8", MaxWire: 3, Toolchain: go126}
 	// Third adds quotes, totals, payment attempts and the change log.
-	Third = Release{Version: "0.3.0", Commit: "e1988ca", MaxWire: 4}
+	Third = Release{Version: "0.3.0", Commit: "e1988ca", MaxWire: 4, Toolchain: go126}
 	// Fourth adds holds, selections, quote ids, the search by email and the custom elements.
-	Fourth = Release{Version: "0.4.0", Commit: "b3fa6d2", MaxWire: 5}
+	Fourth = Release{Version: "0.4.0", Commit: "b3fa6d2", MaxWire: 5, Toolchain: go126}
 	// Fifth adds zones, availability, the search by a payment's reference, quote ids that cover codes, and queued files.
-	Fifth = Release{Version: "0.5.0", Commit: "5c6cc4a", MaxWire: 6}
+	Fifth = Release{Version: "0.5.0", Commit: "5c6cc4a", MaxWire: 6, Toolchain: go126}
 	// Sixth adds the payment endpoint, shopping agents, and searches for a cart during a database outage.
-	Sixth = Release{Version: "0.6.0", Commit: "59b1bdc", MaxWire: 7}
+	Sixth = Release{Version: "0.6.0", Commit: "59b1bdc", MaxWire: 7, Toolchain: go126}
 	// Seventh adds direct debits, the list of tasks, the products fallback, and the choice among PostgreSQL servers.
-	Seventh = Release{Version: "0.7.0", Commit: "9fa65f6", MaxWire: 7}
+	Seventh = Release{Version: "0.7.0", Commit: "9fa65f6", MaxWire: 7, Toolchain: go126}
 	// Eighth adds the origins of native apps, a fixed limit on quotes, and the report of a copied ledger.
-	Eighth = Release{Version: "0.8.0", Commit: "86191f6", MaxWire: 7}
+	Eighth = Release{Version: "0.8.0", Commit: "86191f6", MaxWire: 7, Toolchain: go126}
 	// Ninth adds the rejection of edits at full memory, and its report.
-	Ninth = Release{Version: "0.9.0", Commit: "19c0d6d", MaxWire: 7}
+	Ninth = Release{Version: "0.9.0", Commit: "19c0d6d", MaxWire: 7, Toolchain: go126}
 	// Tenth adds the fingerprint in cartd.db and the count of late orders, and turns overload protection on.
-	Tenth = Release{Version: "0.10.0", Commit: "7896022", MaxWire: 7}
+	Tenth = Release{Version: "0.10.0", Commit: "7896022", MaxWire: 7, Toolchain: go126}
+	// Eleventh is the first release that was built with Go 1.27.
+	Eleventh = Release{Version: "0.11.0", Commit: "de443c6", MaxWire: 7, Toolchain: go127}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh}
 )
-
-// toolchain is the version of Go that the releases were made with. They behave differently with a later one: with Go 1.27, they
-// cannot read their own sales files. The go command downloads it.
-const toolchain = "go1.26.8"
 
 // Latest returns the newest release, which is the one before this build.
 func Latest() Release { return All[len(All)-1] }
@@ -110,7 +117,7 @@ func (r Release) dist(tb testing.TB, name string) string {
 		root := output(tb, ".", "git", "rev-parse", "--show-toplevel")
 		output(tb, clone, "git", "clone", "--shared", "--no-checkout", root, ".")
 		output(tb, clone, "git", "checkout", r.Commit)
-		output(tb, clone, "env", "GOTOOLCHAIN="+toolchain, "deploy/package/dist", "v"+r.Version, dir, "amd64")
+		output(tb, clone, "env", "GOTOOLCHAIN="+r.Toolchain, "deploy/package/dist", "v"+r.Version, dir, "amd64")
 	})
 }
 
@@ -119,7 +126,7 @@ func (r Release) build(tb testing.TB, program string) string {
 	building.Lock()
 	defer building.Unlock()
 	return r.cached(tb, program, func(dir string) {
-		output(tb, r.Sources(tb), "env", "GOTOOLCHAIN="+toolchain, "go", "build", "-buildvcs=false", "-o", dir, "./cmd/"+program)
+		output(tb, r.Sources(tb), "env", "GOTOOLCHAIN="+r.Toolchain, "go", "build", "-buildvcs=false", "-o", dir, "./cmd/"+program)
 	})
 }
 

@@ -22,8 +22,8 @@ func TestReleasesBuild(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if info.GoVersion != toolchain {
-				t.Errorf("%s was built with %s, want %s; delete it", program, info.GoVersion, toolchain)
+			if info.GoVersion != release.Toolchain {
+				t.Errorf("%s was built with %s, want %s; delete it", program, info.GoVersion, release.Toolchain)
 			}
 		})
 	}
