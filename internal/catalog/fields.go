@@ -52,8 +52,9 @@ const (
 	listed          // Magento: whether a variant can be bought without its parent
 	created         // Magento: shows the order of day and month
 
-	// The remaining fields limit quantities only with [Options.Stock].
 	salesLimit
+
+	// The remaining fields limit quantities only with [Options.Stock].
 	available
 	stock
 	minQuantity

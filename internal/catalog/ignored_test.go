@@ -30,13 +30,16 @@ func TestIgnoredColumnsAreNamedWithTheirField(t *testing.T) {
 }
 
 func TestProposalsApplyIgnoredColumns(t *testing.T) {
-	for heading, want := range map[string]string{"Stock Qty": "A at most 3", "Sales Limit (total)": "A sales limit 3"} {
-		file := withColumn(heading, "3")
-		wantQuantities(t, file, inEuros, "A", "use --products-stock --products-columns")
-		o := proposed(t, file)
-		o.Stock = true
-		wantQuantities(t, file, o, want, "")
-	}
+	stock := withColumn("Stock Qty", "3")
+	wantQuantities(t, stock, inEuros, "A", "use --products-stock --products-columns")
+	o := proposed(t, stock)
+	o.Stock = true
+	wantQuantities(t, stock, o, "A at most 3", "")
+
+	limited := withColumn("Sales Limit (total)", "3")
+	wantQuantities(t, limited, inEuros, "A", "use --products-columns")
+	wantQuantities(t, limited, proposed(t, limited), "A sales limit 3", "")
+
 	ended := withColumn("sale_price;Valid until", "5;2024-01-31")
 	wantProducts(t, ended, inEuros, "A|5.00 EUR|x", "use --products-columns")
 	wantProducts(t, ended, proposed(t, ended), "A|9.50 EUR|x", "")

@@ -74,7 +74,7 @@ func layoutOf(all []string, o *Options) layout {
 				sales = append(sales, priceColumn{column: i, unit: l.units[i]})
 			case n == 0:
 				l.use(f, i)
-			case f <= option3, f == salesLimit && o.Stock:
+			case f <= option3, f == salesLimit:
 				l.duplicate = all[i]
 			}
 		}
@@ -245,7 +245,7 @@ func (l *layout) uses(column int) bool {
 
 // applies reports whether a column for f affects the catalog.
 func (o *Options) applies(f field) bool {
-	unusedStock := f >= salesLimit && !o.Stock
+	unusedStock := f >= available && !o.Stock
 	return f != netPrice && !unusedStock
 }
 

@@ -15,10 +15,6 @@ func (r *reader) readSalesLimit() *int64 {
 		r.noteIgnoredLimit(salesLimit)
 		return nil
 	}
-	if !r.Stock {
-		r.tally(salesLimit, "the sales limit is ignored, so the product is sold without one; set --products-stock to apply it")
-		return nil
-	}
 	c, limits := r.readCount(salesLimit)
 	if !limits || c.ambiguous {
 		return nil
@@ -39,7 +35,7 @@ type firstLimit struct {
 // checkSalesLimit records a fault if an earlier row gives the SKU another sales limit, or none. All currencies and variants
 // of a SKU draw on the same units.
 func (r *reader) checkSalesLimit(code string, limit *int64) {
-	if !r.Stock || !r.layout.has(salesLimit) || r.counting {
+	if !r.layout.has(salesLimit) || r.counting {
 		return
 	}
 	const remedy = "; a SKU has one limit for all its rows and currencies, so give them the same"
@@ -60,7 +56,7 @@ func (r *reader) checkSalesLimit(code string, limit *int64) {
 // noteWithdrawnLimit records the sales limit of a row that is not for sale, because a back end can still sell the product
 // at its own price. Such a row never causes a fault.
 func (r *reader) noteWithdrawnLimit(it *item) {
-	if !r.Stock || r.counting || r.cell(salesLimit) == "" {
+	if r.counting || r.cell(salesLimit) == "" {
 		return
 	}
 	limit, ok := r.countIn(salesLimit)

@@ -32,22 +32,25 @@ func TestInvalidSalesLimit(t *testing.T) {
 		header + "A,1,EUR,\nA,2,USD,7\n":               "no sales limit in an earlier row",
 		"sku,price,sales_limit,Sales Limit\nA,1,7,8\n": "Sales Limit",
 	} {
-		if err := read(t, file, withStock).Err(); !strings.Contains(fmt.Sprint(err), want) {
+		if err := read(t, file, inEuros).Err(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %v, want %q", file, err, want)
 		}
 	}
 }
 
-func TestSalesLimitNeedsTheFlag(t *testing.T) {
-	rep := read(t, "sku,price,sales_limit\nA,1,10\nB,1,many\nC,1,\n", Options{Currency: "EUR"})
-	warnings := strings.Join(rep.WarningLines(), "\n")
-	if rep.Err() != nil || rep.Samples[0].SalesLimit != nil || !strings.Contains(warnings, "set --products-stock to apply it (and 1 more like this)") {
-		t.Errorf("got the faults %v, the warnings %q and %+v", rep.Err(), warnings, rep.Samples[0])
+func TestSalesLimitAppliesWithoutStock(t *testing.T) {
+	const file = "sku,title,price,sales_limit,stock,max_quantity\nA,a,1,10,0,2\nB,b,1,,many,\nC,c,1,unlimited,,\n"
+	if got, want := quantitiesOf(t, file, inEuros), "A sales limit 10; B; C"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
+func TestSalesLimitCanBeIgnored(t *testing.T) {
+	wantQuantities(t, withColumn("sales_limit", "ask us"), mapped(t, "ignore=sales_limit"), "A", "")
+}
+
 func TestWithdrawnRowsKeepTheirLimits(t *testing.T) {
-	rep := read(t, "sku,price,sales_limit,status\nA,1,2,draft\nA,1,3,draft\nB,1,1,archived\nB,1,,active\nC,1,soon,draft\n,1,4,draft\n", withStock)
+	rep := read(t, "sku,price,sales_limit,status\nA,1,2,draft\nA,1,3,draft\nB,1,1,archived\nB,1,,active\nC,1,soon,draft\n,1,4,draft\n", inEuros)
 	if err := rep.Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -70,6 +70,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 		r := &reader{
 			Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting,
 			salesLimits: make(map[string]firstLimit), listedWarnings: make(map[warningKind]int),
+			ignored: ignoredLimits{watched: make(map[int]field), found: make(map[int]field)},
 		}
 		err := r.read(io.NewSectionReader(file, 0, size))
 		if r.dialect == o.dialect { // otherwise the pass has ended early

@@ -8,8 +8,8 @@ import (
 )
 
 func TestCheckWarnsAboutIgnoredLimits(t *testing.T) {
-	const warning = `warning: the products file has stock or limits that are ignored, under "sales_limit"`
-	file := filetest.New(t, "sku,title,price,currency,sales_limit\nPRINT,Print,90.00,EUR,1\n")
+	const warning = `warning: the products file has stock or limits that are ignored, under "stock"`
+	file := filetest.New(t, "sku,title,price,currency,stock\nPRINT,Print,90.00,EUR,1\n")
 	for flag, warns := range map[string]bool{"--products-stock=false": true, "--products-stock": false} {
 		var stdout, stderr strings.Builder
 		code := Run(t.Context(), []string{"check", "--products", file, flag}, nil, &stdout, &stderr)

@@ -34,7 +34,7 @@ func holdsListCommand(environ []string) *cobra.Command {
 		case err != nil:
 			return err
 		case len(limits) == 0:
-			fmt.Fprintln(cmd.ErrOrStderr(), "no limited products; a limit needs the column sales_limit and --products-stock")
+			fmt.Fprintln(cmd.ErrOrStderr(), "no limited products; a limit needs the column sales_limit")
 		case !asJSON:
 			return printSalesLimits(cmd.OutOrStdout(), limits)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestStatusNotesIgnoredLimits(t *testing.T) {
-	const product = "sku,title,price,currency,sales_limit\nPRINT,Print,90.00,EUR,"
+	const product = "sku,title,price,currency,stock\nPRINT,Print,90.00,EUR,"
 	c := standaloneConfig(t)
 	c.Catalog.File = filetest.New(t, product+"1\n")
 	n := mustStart(t, c)
