@@ -11,15 +11,9 @@ import (
 	"cartd/internal/node"
 )
 
-// warnAboutPayments prints the settings that a shop with a payment endpoint probably lacks.
+// warnAboutPayments prints a warning if a shop has a payment endpoint but no quote endpoint.
 func warnAboutPayments(w io.Writer, c node.Config) {
-	if c.Shop.PaymentURL == "" {
-		return
-	}
-	if c.Checkout.WebhookURL == "" {
-		fmt.Fprintf(w, "warning: --%s is set without --%s, so the shop is not told of paid orders\n", paymentURLFlag, webhookURLFlag)
-	}
-	if c.Shop.QuoteURL == "" {
+	if c.Shop.PaymentURL != "" && c.Shop.QuoteURL == "" {
 		fmt.Fprintf(w, "warning: --%s is set without --%s, so a shopper can open and pay a checkout without shipping or tax; "+
 			"if your back end adds them, make create refuse checkouts that lack its private_metadata\n", paymentURLFlag, quoteURLFlag)
 	}

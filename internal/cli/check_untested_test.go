@@ -15,7 +15,7 @@ func TestCheckSaysWhatItDidNotTest(t *testing.T) {
 	}
 	defer shop.Close()
 	check := "check --webhook-secret-file " + filetest.New(t, shop.Secret()) + " "
-	payment := "--payment-url " + shop.PaymentURL()
+	payment := "--payment-url " + shop.PaymentURL() + withWebhook
 	quote := "--quote-url " + shop.QuoteURL()
 	login := "--jwt-issuer shop --jwt-secret-file " + filetest.New(t, keygen(t))
 	for _, test := range []struct {
@@ -24,9 +24,9 @@ func TestCheckSaysWhatItDidNotTest(t *testing.T) {
 	}{
 		{"", nil},
 		{"--offline", nil},
-		{payment, []string{"creating, canceling or refunding a payment"}},
+		{payment, []string{"creating, canceling or refunding a payment", "--webhook-url"}},
 		{quote, []string{"a quote with an address"}},
-		{"--offline " + payment + " " + quote, []string{"the shop's endpoints"}},
+		{"--offline " + payment + " " + quote, []string{"the shop's endpoints", "--webhook-url"}},
 		{"--webhook-url " + shop.QuoteURL(), []string{"--webhook-url"}},
 		{login, []string{"customers' tokens"}},
 	} {

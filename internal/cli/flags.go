@@ -172,6 +172,8 @@ func (c *config) check(given func(flag string) bool) error {
 		return errNoLedger
 	case n.Shop.PaymentURL != "" && !n.HasLedger():
 		return errNoLedgerForPayments
+	case n.Shop.PaymentURL != "" && n.Checkout.WebhookURL == "" && !c.dev:
+		return errNoWebhookForPayments
 	case c.dataDir == "":
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:

@@ -30,7 +30,11 @@ const (
 	maxQuoteTimeout = 10 * time.Second
 )
 
-var errNoLedgerForPayments = errors.New("--" + paymentURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
+var (
+	errNoLedgerForPayments  = errors.New("--" + paymentURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
+	errNoWebhookForPayments = errors.New("--" + paymentURLFlag + " needs --" + webhookURLFlag +
+		", because the shop would not be told of paid orders; set it to the shop's receiver of orders")
+)
 
 // shopConfig holds the flags for the endpoints of the shop's back end.
 type shopConfig struct {
@@ -42,7 +46,8 @@ func (c *shopConfig) flags(f *pflag.FlagSet) {
 	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.CatalogURL, catalogURLFlag, "", "URL of the shop's catalog endpoint, for prices and stock; replaces --"+productsFlag)
 	f.StringVar(&c.QuoteURL, quoteURLFlag, "", "URL of the shop's quote endpoint, for discounts, shipping and tax")
-	f.StringVar(&c.PaymentURL, paymentURLFlag, "", "URL of the shop's payment endpoint, through which the node takes payments")
+	f.StringVar(&c.PaymentURL, paymentURLFlag, "",
+		"URL of the shop's payment endpoint, through which the node takes payments; needs --"+webhookURLFlag+", except with --dev")
 	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout,
 		"how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
 	f.IntVar(&c.QuoteConcurrency, "quote-concurrency", 0, fmt.Sprintf(

@@ -26,7 +26,7 @@ func agentShop(t *testing.T, at string) (args, env []string) {
 	args = []string{
 		"--products", filetest.New(t, products), "--cors-origin", shop, "--rate-limit", "0",
 		"--quote-url", shop + "/quote", "--payment-url", shop + "/payment", "--quote-timeout", "10s", "--ledger-timeout", "10s",
-		"--webhook-secret-file", filetest.New(t, harness.NewWebhookSecret()),
+		"--webhook-url", shop + "/webhook", "--webhook-secret-file", filetest.New(t, harness.NewWebhookSecret()),
 		"--ucp-url", "http://" + at, "--ucp-cart-url", shop + "/cart#cartd={code}", "--ucp-currency", "EUR", "--ucp-catalog",
 		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
 		"--customer-key-file", harness.NewKey(t),

@@ -1,5 +1,5 @@
 // @ts-check
-// A shop for the tests of <cartd-cart pay>: its pages, its quote and payment endpoints, and a provider's page.
+// A shop for the tests of <cartd-cart pay>: its pages, its quote, payment and webhook endpoints, and a provider's page.
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -45,6 +45,10 @@ afterEach(() => void delete endpoints.quote);
 
 const shop = createServer(async (request, response) => {
   const { pathname, searchParams } = new URL(request.url ?? '', server);
+  if (pathname === '/webhook') {
+    response.writeHead(204).end();
+    return;
+  }
   if (request.method === 'POST') {
     const body = /** @type {any} */ (await json(request));
     const payment = () => (body.action === 'create' ? create(body) : act(body));

@@ -43,7 +43,7 @@ func runPayShop(t *testing.T, suites []string) {
 	node := start(t, cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir(),
 		"--products", filetest.New(t, products), "--products-stock", "--cors-origin", shop,
 		"--api-keys-file", filetest.New(t, adminLine+storefrontLine),
-		"--quote-url", shop+"/quote", "--payment-url", shop+"/payment",
+		"--quote-url", shop+"/quote", "--payment-url", shop+"/payment", "--webhook-url", shop+"/webhook",
 		"--webhook-secret-file", filetest.New(t, "whsec_YSBzZWNyZXQgdGhhdCBvbmx5IHRoZXNlIHRlc3RzIHVzZQ=="),
 		"--jwt-secret-file", filetest.New(t, jwtSecret), "--jwt-issuer", issuer, "--jwt-audience", "cartd",
 		"--rate-limit", "0", "--quote-timeout", "10s", "--ledger-timeout", "10s")

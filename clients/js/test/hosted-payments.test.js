@@ -29,6 +29,10 @@ const endpoint = paymentEndpoint({
 }, { secret, onError() {} });
 
 const server = createServer(async (incoming, outgoing) => {
+  if (incoming.url === '/webhook') {
+    outgoing.writeHead(204).end();
+    return;
+  }
   const response = await endpoint(new Request('http://shop.test', { method: 'POST', headers: incoming.headers, body: await buffer(incoming) }));
   outgoing.writeHead(response.status, Object.fromEntries(response.headers)).end(await response.text());
 });
@@ -38,7 +42,9 @@ after(() => server.close().closeAllConnections());
 const files = `${process.env.CARTD}-${randomUUID()}`;
 writeFileSync(`${files}.secret`, secret, { mode: 0o600 });
 writeFileSync(`${files}.csv`, 'sku,price,currency\nMUG,14.00,EUR\n');
-const cartd = await startCartd(`--payment-url=http://127.0.0.1:${server.address().port}`, `--webhook-secret-file=${files}.secret`, `--products=${files}.csv`, '--ledger-timeout=10s');
+const shopURL = `http://127.0.0.1:${server.address().port}`;
+const cartd = await startCartd(`--payment-url=${shopURL}`, `--webhook-url=${shopURL}/webhook`,
+  `--webhook-secret-file=${files}.secret`, `--products=${files}.csv`, '--ledger-timeout=10s');
 const carts = createCartHandler({ url: cartd.url, apiKey: cartd.apiKey, currency: 'EUR', timeout: 20_000, writeTimeout: 20_000 });
 
 const mug = { sku: 'MUG' };

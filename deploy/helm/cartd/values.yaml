@@ -18,7 +18,8 @@ settings: {}
 #   cors-origin: [https://shop.example]
 #   max-queue-delay: 3s
 #   jwt-issuer: https://login.shop.example/
-#   payment-url: https://shop.example/cartd/payment # needs shop.webhookSecretFile
+#   payment-url: https://shop.example/cartd/payment # needs webhook-url and shop.webhookSecretFile
+#   webhook-url: https://shop.example/cartd/webhook
 
 # An optional ConfigMap of CARTD_ variables. The chart's own settings take precedence.
 settingsConfigMap: cartd-settings
