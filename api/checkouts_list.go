@@ -14,6 +14,7 @@ import (
 	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/base/stabletext"
 )
 
 // ListCheckouts returns a page of checkouts.
@@ -94,15 +95,17 @@ func cursorOf(q checkout.Query) string {
 	}
 	b := append(binary.BigEndian.AppendUint64(nil, uint64(q.After.Created)), q.After.ID[:]...)
 	covered := slices.Concat(b, q.Cart[:], []byte(q.State))
+	quote := stabletext.Unicode17.Quote // the next page may come from a node of another release
 	usesNewFilters := q.OrderID != "" || q.Customer != "" || q.ByCompletion() || q.NewestFirst
 	if usesNewFilters { // other cursors also work on older nodes
-		covered = fmt.Appendf(covered, "%q%q %v %v %t", q.OrderID, q.Customer, q.CompletedFrom.UTC(), q.CompletedBefore.UTC(), q.NewestFirst)
+		covered = fmt.Appendf(covered, "%s%s %v %v %t",
+			quote(q.OrderID), quote(q.Customer), q.CompletedFrom.UTC(), q.CompletedBefore.UTC(), q.NewestFirst)
 	}
 	if q.PaymentState != "" {
-		covered = fmt.Appendf(covered, "%q", q.PaymentState)
+		covered = append(covered, quote(string(q.PaymentState))...)
 	}
 	if q.PaymentReference != "" {
-		covered = fmt.Appendf(covered, " reference %q", q.PaymentReference)
+		covered = fmt.Appendf(covered, " reference %s", quote(q.PaymentReference))
 	}
 	sum := crc32.ChecksumIEEE(append(covered, q.Email...))
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, sum))

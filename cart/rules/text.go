@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
+	"cartd/internal/base/stabletext"
 )
 
 // textKind determines which invisible characters a text may contain.
@@ -65,21 +65,20 @@ func printableASCII(text string) bool {
 }
 
 // invisible reports whether r is white space or a Unicode format character.
-func invisible(r rune) bool {
-	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
-}
+func invisible(r rune) bool { return stabletext.Unicode17.IsInvisible(r) }
 
 // Trim removes leading and trailing white space and invisible characters, which pasted text often has.
 func Trim(text string) string {
-	text = strings.TrimSpace(text)
-	if text == "" || text[0]|text[len(text)-1] < utf8.RuneSelf {
+	isGraphicASCII := func(b byte) bool { return b > ' ' && b <= '~' }
+	if text == "" || isGraphicASCII(text[0]) && isGraphicASCII(text[len(text)-1]) {
 		return text
 	}
 	return strings.TrimFunc(text, invisible)
 }
 
 // CanonicalSKU returns the normalized form by which SKUs are compared. It trims white space and invisible characters,
-// strips the ="…" wrapper of spreadsheets, and composes accents (NFC). It preserves case.
+// strips the ="…" wrapper of spreadsheets, and composes accents (NFC). It preserves case. The ledger counts sales by
+// this form, so it must never change.
 func CanonicalSKU(sku string) string {
 	sku = Trim(sku)
 	if text, ok := strings.CutPrefix(sku, `="`); ok && strings.HasSuffix(text, `"`) {
@@ -88,7 +87,7 @@ func CanonicalSKU(sku string) string {
 	if printableASCII(sku) {
 		return sku
 	}
-	return norm.NFC.String(sku)
+	return stabletext.Unicode17.NFC(sku)
 }
 
 // lineSKU is like CanonicalSKU, but returns sku unchanged if the canonical form is empty or too long. A stored line may

@@ -7,15 +7,13 @@ import (
 	"unicode/utf8"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/stabletext"
 
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/unicode/norm"
 )
 
 // isInvisible reports whether r is white space or a Unicode format character.
-func isInvisible(r rune) bool {
-	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
-}
+func isInvisible(r rune) bool { return stabletext.Unicode17.IsInvisible(r) }
 
 func trim(text string) string { return rules.Trim(text) }
 
@@ -78,7 +76,7 @@ func (r *reader) readTitle(name string) string {
 	if r.MinorUnits {
 		return name
 	}
-	return norm.NFC.String(strings.TrimSpace(name))
+	return stabletext.Unicode17.NFC(strings.TrimSpace(name))
 }
 
 // isPlainTitle reports whether a title needs no check or repair, which holds for most rows of a large file.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/stabletext"
 )
 
 // item is the product of the current row, completed with what it inherits.
@@ -351,7 +352,7 @@ func (r *reader) deriveSKU(it *item) string {
 	default: // a bare number could be another product's SKU
 		code = "id:" + own
 	}
-	code = rules.CanonicalSKU(strings.Join(strings.Fields(code), " "))
+	code = rules.CanonicalSKU(strings.Join(strings.FieldsFunc(code, stabletext.Unicode17.IsSpace), " "))
 	if len(code) > rules.MaxSKU {
 		sum := sha256.Sum256([]byte(code))
 		suffix := "~" + hex.EncodeToString(sum[:8])

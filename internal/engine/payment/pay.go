@@ -2,13 +2,9 @@ package payment
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
-	"slices"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
@@ -61,7 +57,7 @@ func (s *Service) Pay(ctx context.Context, q Request) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	p := payer{checker: k, request: q, fieldsHash: hashFields(q.Checkout, q.Fields)}
+	p := payer{checker: k, request: q}
 	var r Result
 	err = p.pay(ctx)
 	if err == nil {
@@ -71,22 +67,11 @@ func (s *Service) Pay(ctx context.Context, q Request) (Result, error) {
 	return r, err
 }
 
-// hashFields returns a hash that is equal for equal fields of one checkout.
-func hashFields(id checkout.ID, fields map[string]string) string {
-	text := id[:]
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		text = fmt.Appendf(text, "%q%q", name, fields[name])
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:16])
-}
-
 // payer runs one call of [Service.Pay].
 type payer struct {
 	*checker
-	request    Request
-	fieldsHash string
-	started    bool
+	request Request
+	started bool
 }
 
 func (p *payer) pay(ctx context.Context) error {
@@ -114,7 +99,7 @@ func (p *payer) checkPending(ctx context.Context, attempt int) error {
 		return &checkout.PaymentPendingError{Checkout: p.id, Attempt: attempt}
 	}
 	purpose := keep
-	if w.FieldsHash != p.fieldsHash && p.checkout.State == checkout.Open {
+	if !p.request.hasFields(w.FieldsHash) && p.checkout.State == checkout.Open {
 		purpose = replace
 		if err := p.checkLimits(p.checkout.Attempts.Started + 1); err != nil { // do not cancel a payment that cannot be replaced
 			return err
@@ -148,7 +133,7 @@ func (p *payer) start(ctx context.Context) (again bool, err error) {
 	if err := p.checkLimits(next); err != nil {
 		return false, err
 	}
-	p.started, err = p.checkouts.StartWatched(ctx, p.checkout, p.fieldsHash)
+	p.started, err = p.checkouts.StartWatched(ctx, p.checkout, p.request.fieldsHash())
 	if rival, ok := errors.AsType[*checkout.PaymentPendingError](err); ok {
 		err = p.cancelRival(ctx, rival)
 		return err == nil, err

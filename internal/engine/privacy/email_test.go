@@ -23,7 +23,6 @@ func TestHashEmail(t *testing.T) {
 	}
 }
 
-// TestHashesOutliveUnicodeVersions fails if a new version of Go pairs more letters. Add those to laterCases.
 func TestHashesOutliveUnicodeVersions(t *testing.T) {
 	const released = "b99bd618e334b2998d72e265f6aab381158f4e25c09069abc1b776e68d03816e" // computed by 0.10.0 with Go 1.26
 
