@@ -153,7 +153,7 @@ func (c *catalogConfig) flags(f *pflag.FlagSet) {
 
 // readingFlags declares the flags that determine how the file is read.
 func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
-	f.BoolVar(&c.stock, stockFlag, false, "limit quantities by the products file's columns for stock, availability, quantity rules and sales_limit")
+	f.BoolVar(&c.stock, stockFlag, false, "limit quantities by the products file's columns for stock, availability and quantity rules")
 	f.StringVar(&c.currency, currencyFlag, "", "currency of prices that have none in the products file, such as EUR")
 	f.Var(&c.columns, columnsFlag, "columns of the products file whose headings cartd does not know, such as 'sku=Item no,price=Gross'")
 	f.StringVar(&c.timezone, timezoneFlag, "",

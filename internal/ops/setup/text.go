@@ -45,7 +45,7 @@ CARTD_PRODUCTS=%s
 #CARTD_PRODUCTS_CURRENCY=EUR
 #CARTD_CATALOG_URL=https://shop.example/cartd/catalog
 
-# Applies the stock and the sales limits of the products file.
+# Applies the stock and the quantity rules of the products file.
 %sCARTD_PRODUCTS_STOCK=true
 
 # If the products file is invalid or unreadable, the node starts with the last one that it accepted.
