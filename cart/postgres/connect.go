@@ -27,45 +27,25 @@ func setDefault(params map[string]string, name, value string) {
 	}
 }
 
-// durabilitySettings returns the server's fsync and synchronous_commit settings, which determine whether it can lose
-// acknowledged commits. A database without these settings is assumed to be durable.
-func durabilitySettings(ctx context.Context, c querier) (map[string]string, error) {
-	rows, err := c.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit')")
-	if err != nil {
-		return nil, fmt.Errorf("read the server's settings: %w", err)
-	}
-	defer rows.Close()
-	all := make(map[string]string)
-	for rows.Next() {
-		var name, setting string
-		if err := rows.Scan(&name, &setting); err != nil {
-			return nil, err
-		}
-		all[name] = setting
-	}
-	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("read the server's settings: %w", err)
-	}
-	return all, nil
-}
-
-// checkServer returns an error that wraps ErrUnsafe if the server runs with fsync=off, unless the options allow that.
-// It logs a warning for synchronous_commit=off.
+// checkServer returns an error that wraps ErrUnsafe if the server runs with fsync=off, unless the options allow that. A database
+// without that setting is assumed to be durable.
 func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) error {
-	all, err := durabilitySettings(ctx, c)
-	if err != nil {
-		return err
+	var unsynced bool
+	rows, err := c.Query(ctx, "SELECT EXISTS (SELECT 1 FROM pg_settings WHERE name = 'fsync' AND setting = 'off')")
+	if err == nil {
+		unsynced, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 	}
+	if err != nil {
+		return fmt.Errorf("read the server's settings: %w", err)
+	}
+
 	switch {
-	case all["fsync"] != "off" || o.ReadOnly: // a read-only store needs no durability
+	case !unsynced || o.ReadOnly: // a read-only store needs no durability
 	case o.FsyncElsewhere:
 		log.Warn("the database runs with fsync=off; trusting --database-fsync-elsewhere that its storage makes commits durable, which cartd cannot verify")
 	default:
 		return fmt.Errorf("%w; if its storage makes commits durable anyway, as some managed services do, set --database-fsync-elsewhere",
 			ErrUnsafe)
-	}
-	if all["synchronous_commit"] == "off" {
-		log.Warn("the database runs with synchronous_commit=off; a server crash loses the most recent acknowledged writes; set it to on")
 	}
 	return nil
 }

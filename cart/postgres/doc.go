@@ -141,7 +141,9 @@
 // A server with fsync=off can lose acknowledged commits, so Open rejects it unless [Options.FsyncElsewhere] is set.
 // Each new connection for commits repeats the check, because the server may have been replaced. Commits then fail with
 // [store.ErrUnavailable] and can be retried. A setting that changes during the life of a connection, which is at most an
-// hour, goes unnoticed. With synchronous_commit=off, a crash loses the most recent commits, and Open logs a warning.
+// hour, goes unnoticed.
+//
+// Commits wait for the disk even if the server has synchronous_commit=off; see [DurableCommit].
 //
 // # Connection poolers
 //

@@ -22,6 +22,7 @@ type pool struct {
 	*pgxpool.Pool
 	source         *source
 	drainer        *drainer
+	use            purpose
 	primary        bool // standbys are rejected
 	settings       settings
 	configuredMode pgx.QueryExecMode // from the URL, or the driver's default
@@ -54,6 +55,7 @@ func newSizedPool(
 	p := &pool{
 		source:         src,
 		drainer:        newDrainer(),
+		use:            use,
 		primary:        opts.chooseServer(c, use),
 		settings:       opts.settings(c, opts.StatementTimeout),
 		configuredMode: c.DefaultQueryExecMode,
@@ -159,30 +161,37 @@ func withConnection[T any](p *pool, f func() (T, error)) (T, error) {
 	return result, p.source.explain(explain(err))
 }
 
-// Query runs a statement in its own transaction. The statement's writes are durable once all rows have been read
-// without an error.
+// Query runs a statement in its own transaction. In a pool for writing, the statement's writes are durable once all rows have
+// been read without an error.
 func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	return p.queryFor(ctx, p.use, sql, args...)
+}
+
+// queryFor is like Query, but takes the statement's purpose instead of assuming the pool's.
+func (p *pool) queryFor(ctx context.Context, use purpose, sql string, args ...any) (pgx.Rows, error) {
 	return withConnection(p, func() (pgx.Rows, error) {
-		if !p.pooled.Load() {
+		pooled := p.pooled.Load()
+		if !pooled && use == forReading {
 			return p.Pool.Query(ctx, sql, args...)
 		}
+
 		// Send the settings and the statement as one batch, which is one transaction and one round trip.
 		var b pgx.Batch
-		b.Queue(setForTransaction, p.settings.names, p.settings.values)
+		if pooled {
+			b.Queue(setForTransaction, p.settings.names, p.settings.values)
+		}
+		if use == forWriting {
+			b.Queue(selectDurableCommit)
+		}
 		b.Queue(sql, args...)
 		results := p.SendBatch(ctx, &b)
-		var standby bool
-		var started time.Time
-		err := results.QueryRow().Scan(&standby, &started, nil)
-		switch {
-		case err != nil:
-		case standby && p.primary:
-			err = errPooledStandby
-		default:
-			now := started.UnixMicro()
-			if before := p.started.Swap(now); before != 0 && before != now {
-				p.Reset() // the server has changed, which would have broken direct connections
-			}
+
+		var err error
+		if pooled {
+			err = p.checkPooled(results.QueryRow())
+		}
+		if err == nil && use == forWriting {
+			_, err = results.Exec()
 		}
 		var rows pgx.Rows
 		if err == nil {
@@ -194,6 +203,23 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 		}
 		return &batchRows{Rows: rows, results: results}, nil
 	})
+}
+
+// checkPooled scans the result of setForTransaction. It rejects a standby, and resets the pool if the pooler has
+// switched servers.
+func (p *pool) checkPooled(row pgx.Row) error {
+	var standby bool
+	var started time.Time
+	if err := row.Scan(&standby, &started, nil); err != nil {
+		return err
+	}
+	if standby && p.primary {
+		return errPooledStandby
+	}
+	if before := p.started.Swap(started.UnixMicro()); before != 0 && before != started.UnixMicro() {
+		p.Reset() // new connections check the new server's settings
+	}
+	return nil
 }
 
 // scanOnlyRow scans the only row of a query. Unlike QueryRow, it notices a pooler that leads to a standby.

@@ -515,15 +515,6 @@ func TestUnsafeServer(t *testing.T) {
 	}
 }
 
-func TestAsynchronousServer(t *testing.T) {
-	t.Parallel()
-	var log bytes.Buffer
-	open(t, pgtest.New(t)+"&synchronous_commit=off", Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	if !strings.Contains(log.String(), "synchronous_commit=off") {
-		t.Errorf("no warning:\n%s", &log)
-	}
-}
-
 func TestMigrate(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)

@@ -139,6 +139,8 @@ func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUp
 
 // Transact runs the statements that queue adds to a batch as one transaction, in one round trip. It retries after a
 // serialization failure or a deadlock, so queue may be called more than once.
+//
+// A transaction that writes must evaluate [DurableCommit]. That is left to the caller, which may need no extra statement for it.
 func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Duration(s.hosts)*s.opts.ConnectTimeout+s.timeout())
 	defer cancel()
@@ -204,7 +206,7 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 		b.Queue(begin)
 	}
 	if s.pool.pooled.Load() {
-		b.Queue(setForTransaction, s.pool.settings.names, s.pool.settings.values).QueryRow(s.checkPooled)
+		b.Queue(setForTransaction, s.pool.settings.names, s.pool.settings.values).QueryRow(s.pool.checkPooled)
 	}
 	queue(&b)
 	if begin != "" {
@@ -232,21 +234,4 @@ func (s *Sidecar) send(ctx context.Context, c *pgx.Conn, b *pgx.Batch) error {
 		data[batchSender] = sender
 	}
 	return sender.Send(ctx, b)
-}
-
-// checkPooled scans the result of setForTransaction. It rejects a standby, and resets the pool if the pooler has
-// switched servers.
-func (s *Sidecar) checkPooled(row pgx.Row) error {
-	var standby bool
-	var started time.Time
-	if err := row.Scan(&standby, &started, nil); err != nil {
-		return err
-	}
-	if standby && s.pool.primary {
-		return errPooledStandby
-	}
-	if before := s.pool.started.Swap(started.UnixMicro()); before != 0 && before != started.UnixMicro() {
-		s.pool.Reset() // new connections check the new server's settings
-	}
-	return nil
 }

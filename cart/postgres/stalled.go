@@ -27,11 +27,14 @@ var stallInterval = fmt.Sprintf("'%dms'", stallLimit.Milliseconds())
 var limitIdleTime = `SELECT set_config('idle_in_transaction_session_timeout', ` + stallInterval + `, TRUE)
 	WHERE current_setting('idle_in_transaction_session_timeout', TRUE)::INTERVAL NOT BETWEEN '1ms' AND ` + stallInterval
 
-// limitedTx holds the options for every transaction that takes several round trips. Under a stricter isolation level,
-// limitIdleTime would fix the snapshot before the transaction has its locks.
-var limitedTx = pgx.TxOptions{BeginQuery: "BEGIN ISOLATION LEVEL READ COMMITTED; " + limitIdleTime}
+// setUpTransaction follows the BEGIN of every transaction that takes several round trips.
+var setUpTransaction = limitIdleTime + "; " + selectDurableCommit
 
-// limitedConnector applies limitIdleTime to the transactions that change the schema through database/sql.
+// limitedTx holds the options for every transaction that takes several round trips. Under a stricter isolation level,
+// setUpTransaction would fix the snapshot before the transaction has its locks.
+var limitedTx = pgx.TxOptions{BeginQuery: "BEGIN ISOLATION LEVEL READ COMMITTED; " + setUpTransaction}
+
+// limitedConnector applies setUpTransaction to the transactions that change the schema through database/sql.
 type limitedConnector struct{ driver.Connector }
 
 func (c limitedConnector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -49,7 +52,7 @@ func (c limitedConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.ExecContext(ctx, limitIdleTime, nil); err != nil {
+	if _, err := c.ExecContext(ctx, setUpTransaction, nil); err != nil {
 		_ = tx.Rollback() // the first error is the cause
 		return nil, err
 	}

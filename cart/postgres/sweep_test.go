@@ -98,6 +98,7 @@ func listStatements(statements []string) string {
 	var list strings.Builder
 	for i, sql := range statements {
 		sql = strings.TrimPrefix(sql, setForTransaction+"; ")
+		sql = strings.TrimPrefix(sql, selectDurableCommit+"; ")
 		fmt.Fprintf(&list, "%3d %.70s\n", i+1, strings.Join(strings.Fields(sql), " "))
 	}
 	return list.String()

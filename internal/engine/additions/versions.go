@@ -71,7 +71,10 @@ func (r runner) record(ctx context.Context, before State, complete []Addition) e
 func (r runner) leaveToPublisher(ctx context.Context) error {
 	table := r.schema.versions
 	copied := "SELECT 1 FROM pg_subscription_rel WHERE srrelid = to_regclass('" + table + "') AND srsubstate NOT IN ('i', 'd')"
-	_, err := r.db.ExecContext(ctx, "DELETE FROM "+table+" WHERE NOT EXISTS ("+copied+")")
+	err := transact(ctx, r.db, func(tx *sql.Tx) error { // only transactions are sure to be durable
+		_, err := tx.ExecContext(ctx, "DELETE FROM "+table+" WHERE NOT EXISTS ("+copied+")")
+		return err
+	})
 	if sqlState(err) == insufficientPrivilege {
 		return nil
 	}

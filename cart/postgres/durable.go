@@ -1,0 +1,14 @@
+package postgres
+
+// DurableCommit is an SQL expression that makes the current transaction's commit wait for the server's disk. Every transaction
+// that writes must evaluate it first.
+//
+// It raises synchronous_commit from off to local, the weakest durable level. A higher one would make the commit wait for a
+// standby that the server's other clients do without, and which may be gone. Any other level is set to itself, so that a
+// reload of the configuration cannot turn it off before the commit.
+//
+// The setting ends with the transaction. It therefore stays out of a pooler's shared sessions, and an open connection follows a
+// reload, as when an operator stops waiting for a lost standby.
+const DurableCommit = "set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), TRUE)"
+
+const selectDurableCommit = "SELECT " + DurableCommit
