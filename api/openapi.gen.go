@@ -1558,9 +1558,8 @@ type Task struct {
 	Since time.Time `json:"since"`
 }
 
-// TaskList A page of tasks. The ledger does not record two further cases, so the responding node counts those that it has seen
-// since it started. `dropped_orders` got status 410 in response to their webhooks. `unconfirmed_orders` got a web page
-// with a 2xx status, such as a bot check.
+// TaskList A page of tasks. `dropped_orders` and `unconfirmed_orders` are always 0. An order that the shop has not
+// acknowledged is a task of the kind `order_undelivered`.
 type TaskList struct {
 	// Counts The number of tasks of each kind that has any, regardless of the parameters.
 	Counts map[string]int `json:"counts"`

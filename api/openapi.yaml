@@ -2139,8 +2139,8 @@ x-webhooks:
             schema: {$ref: '#/components/schemas/WebhookEvent'}
             example: {type: cart.abandoned, timestamp: '2026-06-01T10:32:10.000Z', data: *exampleCart}
       responses:
-        2XX: {description: The event was received.}
-        '410': {description: Stops the retries for this event.}
+        2XX: {description: 'The event was received. `checkout.completed` is retried if the body is an HTML page.'}
+        '410': {description: 'Stops the retries for this event, unless it is `checkout.completed`.'}
 
 components:
   securitySchemes:
@@ -3979,9 +3979,8 @@ components:
 
     TaskList:
       description: |
-        A page of tasks. The ledger does not record two further cases, so the responding node counts those that it has seen
-        since it started. `dropped_orders` got status 410 in response to their webhooks. `unconfirmed_orders` got a web page
-        with a 2xx status, such as a bot check.
+        A page of tasks. `dropped_orders` and `unconfirmed_orders` are always 0. An order that the shop has not
+        acknowledged is a task of the kind `order_undelivered`.
       type: object
       required: [tasks, next_cursor, counts, dropped_orders, unconfirmed_orders]
       properties:

@@ -22,7 +22,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/store"
 	"cartd/internal/engine/payment"
-	"cartd/internal/engine/task"
 	"cartd/internal/engine/ucp"
 )
 
@@ -35,8 +34,6 @@ type Options struct {
 	Quotes *quote.Service
 	// Payments takes payments through the shop's payment endpoint. If it is nil, the routes pay and settle return 503.
 	Payments *payment.Service
-	// OrdersToCheck, if non-nil, counts the orders whose webhooks this node has sent, and that got a 410 or a web page in response.
-	OrdersToCheck func() (dropped, unconfirmed task.Orders)
 	// Agents serves shopping agents. If it is nil, the routes of UCP and the hand-off return 404.
 	Agents *ucp.Service
 	// Dev grants all scopes to callers without an API key.
@@ -103,8 +100,6 @@ type Server struct {
 	payments *payment.Service
 	payers   *payers
 	agents   *ucp.Service
-
-	ordersToCheck func() (dropped, unconfirmed task.Orders)
 }
 
 var _ ServerInterface = (*Server)(nil)
@@ -116,7 +111,7 @@ var document []byte
 func New(o Options) http.Handler {
 	s := &Server{
 		service: o.Service, checkouts: o.Checkouts, quotes: o.Quotes, durability: o.Durability,
-		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger, agents: o.Agents, ordersToCheck: o.OrdersToCheck,
+		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger, agents: o.Agents,
 	}
 	if s.quotes == nil && o.Service != nil {
 		s.quotes = quote.New(quote.Options{Carts: o.Service})

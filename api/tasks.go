@@ -13,6 +13,9 @@ import (
 	"cartd/internal/engine/task"
 )
 
+// unusedOrderCounts has two fields of a task list that are always zero. Clients of release 0.11.0 require them.
+const unusedOrderCounts = `,"dropped_orders":{"count":0,"oldest":null},"unconfirmed_orders":{"count":0,"oldest":null}`
+
 // listTasks returns a page of the orders and refunds that need the attention of staff.
 func (s *Server) listTasks(w http.ResponseWriter, r *http.Request) {
 	q, err := taskQueryOf(r)
@@ -33,15 +36,10 @@ func (s *Server) listTasks(w http.ResponseWriter, r *http.Request) {
 	if page.More {
 		next = taskCursor(q.Kind, page.Tasks[len(page.Tasks)-1].Key)
 	}
-	var dropped, unconfirmed task.Orders
-	if s.ordersToCheck != nil {
-		dropped, unconfirmed = s.ordersToCheck()
-	}
 	b := appendList([]byte(`{"tasks":`), page.Tasks, appendTask)
 	b = appendNonEmpty(append(b, `,"next_cursor":`...), next)
 	b = appendTaskCounts(append(b, `,"counts":`...), page.Counts)
-	b = appendOrderCount(append(b, `,"dropped_orders":`...), dropped)
-	b = appendOrderCount(append(b, `,"unconfirmed_orders":`...), unconfirmed)
+	b = append(b, unusedOrderCounts...)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
@@ -103,11 +101,5 @@ func appendTaskCounts(b []byte, counts map[task.Kind]int64) []byte {
 		b = appendString(b, string(kind))
 		b = strconv.AppendInt(append(b, ':'), counts[kind], 10)
 	}
-	return append(b, '}')
-}
-
-func appendOrderCount(b []byte, orders task.Orders) []byte {
-	b = strconv.AppendInt(append(b, `{"count":`...), orders.Count, 10)
-	b = appendTimeOrNull(append(b, `,"oldest":`...), orders.Oldest.UTC())
 	return append(b, '}')
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"cartd/internal/engine/payment"
-	"cartd/internal/engine/task"
 )
 
 // turnsTo returns an endpoint whose payments have the given state once they are created. Its refunds fail.
@@ -49,18 +48,6 @@ func TestListTasks(t *testing.T) {
 		list("?cursor="+cursor).wantProblem(http.StatusBadRequest, "malformed-request", "")
 	}
 	list("?kind=other").wantProblem(http.StatusUnprocessableEntity, "validation-failed", "/kind")
-}
-
-func TestTasksIncludeTheNodesCounts(t *testing.T) {
-	m := openFullShop(t)
-	oldest := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	node := m.with(func(o *Options) {
-		o.OrdersToCheck = func() (_, _ task.Orders) {
-			return task.Orders{Count: 1, Oldest: oldest}, task.Orders{Count: 2, Oldest: oldest}
-		}
-	})
-	node.do("GET", tasksRoute, "", m.support...).
-		wantContains(`"dropped_orders":{"count":1,"oldest":"2026-03-01T12:00:00`, `"unconfirmed_orders":{"count":2,`)
 }
 
 func TestCheckoutShowsThatItsPaymentIsProcessing(t *testing.T) {

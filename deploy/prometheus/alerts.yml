@@ -555,15 +555,6 @@ groups:
           description: "The oldest undelivered webhook is {{ $value | humanizeDuration }} old. Retries stop after 75 hours."
           runbook_url: docs/operations.md#webhooks-are-not-delivered
 
-      - alert: CartdOrdersDropped
-        expr: cartd_webhooks_dropped_orders > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} has dropped the webhooks of paid orders"
-          description: "The receiver rejected {{ $value }} orders with status 410, which ends the retries. The node's log names them."
-          runbook_url: docs/operations.md#an-order-may-not-have-arrived
-
       - alert: CartdWebhooksGivenUp
         expr: max(cartd_webhooks_given_up) > 0
         for: 1m

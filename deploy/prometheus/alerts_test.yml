@@ -353,23 +353,6 @@ tests:
               runbook_url: docs/operations.md#a-refund-is-withheld
       - {eval_time: 21m, alertname: CartdRefundWithheld, exp_alerts: []}
 
-  - name: a dropped order fires until its node restarts, but one that got a web page does not
-    interval: 1m
-    input_series:
-      - {series: 'cartd_webhooks_dropped_orders{instance="a"}', values: '2x9 0x5'}
-      - {series: 'cartd_webhooks_dropped_orders{instance="b"}', values: '0x15'}
-      - {series: 'cartd_webhooks_unconfirmed_orders{instance="b"}', values: '0+1x15'}
-    alert_rule_test:
-      - eval_time: 9m
-        alertname: CartdOrdersDropped
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: "a has dropped the webhooks of paid orders"
-              description: "The receiver rejected 2 orders with status 410, which ends the retries. The node's log names them."
-              runbook_url: docs/operations.md#an-order-may-not-have-arrived
-      - {eval_time: 11m, alertname: CartdOrdersDropped, exp_alerts: []}
-
   - name: each double sale alerts for an hour, even if it is found before the first scrape
     interval: 1m
     input_series:

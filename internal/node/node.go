@@ -140,7 +140,6 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		Metrics: prometheus.WrapRegistererWithPrefix(metrics.PeerPrefix, n.metrics),
 	}
 	o.Payments = n.startPayments()
-	o.OrdersToCheck = n.sales.ordersToCheck
 	o.Agents = n.newAgents()
 	n.verifyTokens(&o)
 	if err := n.startShedding(&o); err != nil {

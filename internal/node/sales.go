@@ -14,7 +14,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/base/fileutil"
-	"cartd/internal/engine/task"
 	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
@@ -209,15 +208,6 @@ func (n *Node) sendWebhooks() {
 	n.background(n.sales.webhooks.Run)
 }
 
-// ordersToCheck implements [api.Options.OrdersToCheck].
-func (s *sales) ordersToCheck() (dropped, unconfirmed task.Orders) {
-	if s.webhooks == nil {
-		return task.Orders{}, task.Orders{}
-	}
-	stats := s.webhooks.Stats()
-	return stats.DroppedOrders, stats.UnconfirmedOrders
-}
-
 // checkoutStatus returns the state of checkouts, the ledger and webhooks, or nil if the node has no ledger.
 func (n *Node) checkoutStatus() *status.Checkout {
 	s := &n.sales
@@ -256,8 +246,6 @@ func (n *Node) checkoutStatus() *status.Checkout {
 	if s.webhooks != nil {
 		w := s.webhooks.Stats()
 		report.Webhooks.Delivered, report.Webhooks.Failed = w.Delivered, w.Failed
-		report.Webhooks.DroppedOrders = status.Orders(w.DroppedOrders)
-		report.Webhooks.UnconfirmedOrders = status.Orders(w.UnconfirmedOrders)
 		if p := w.Paced; p != nil && time.Since(p.SentAt) <= time.Minute {
 			report.Webhooks.Pacing = status.Pacing{WaitSeconds: p.Wait.Seconds(), InFlight: p.InFlight}
 		}

@@ -24,7 +24,7 @@ type statusError struct {
 
 func (r statusError) Error() string { return "status " + strconv.Itoa(r.status) }
 
-// isGone reports whether the receiver has permanently rejected an event with status 410.
+// isGone reports whether the receiver has rejected an event with status 410.
 func isGone(failure error) bool {
 	response, _ := errors.AsType[statusError](failure)
 	return response.status == http.StatusGone

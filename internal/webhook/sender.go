@@ -15,7 +15,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/task"
 )
 
 const (
@@ -52,8 +51,6 @@ type Options struct {
 // Failed includes them.
 type Stats struct {
 	Delivered, Failed, GivenUp int64
-	DroppedOrders              task.Orders // answered with 410
-	UnconfirmedOrders          task.Orders // answered with a web page; Delivered includes them
 	Paced                      *PacedOrder // the latest, or nil
 }
 
@@ -71,7 +68,6 @@ type Sender struct {
 	pollEvery time.Duration
 
 	delivered, failed, givenUp        atomic.Int64
-	dropped, unconfirmed              orderCounter
 	paced                             atomic.Pointer[PacedOrder]
 	logFailure, logDropped, logOutbox rate.Sometimes
 }
@@ -95,7 +91,7 @@ func NewSender(opts Options) *Sender {
 
 // Stats returns the sender's counters. It is safe for concurrent use.
 func (s *Sender) Stats() Stats {
-	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.dropped.load(), s.unconfirmed.load(), s.paced.Load()}
+	return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load(), s.paced.Load()}
 }
 
 // Run delivers events until ctx is done. It then aborts the attempts in flight and returns their events to the outbox.
@@ -124,17 +120,24 @@ func (s *Sender) Run(ctx context.Context) {
 	_ = w.settle(context.WithoutCancel(ctx)) // on failure, the leases simply expire
 }
 
+// attempt sends an event once. A paid order leaves the outbox only if the receiver acknowledges it, because the shop may
+// have no other record of it. A receiver may reject the other types with 410.
 func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
+	isOrder := e.Type == sqlledger.Completed
 	body, err := s.post(ctx, e)
+	if err == nil && isOrder && isWebPage(body) {
+		err = errWebPage
+	}
+
 	o := sqlledger.Outcome{ID: e.ID, Lease: e.Due, Progress: e.Progress}
 	switch {
 	case err == nil:
 		s.delivered.Add(1)
 		o.Delivered = true
-		s.checkAcknowledgment(e, body)
-	case isGone(err):
+	case isGone(err) && !isOrder:
+		s.failed.Add(1)
 		o.Delivered = true
-		s.reportDropped(e)
+		s.logDropped.Do(func() { s.opts.Logger.Info("dropping a webhook that the receiver rejected with 410", "id", e.ID) })
 	case ctx.Err() != nil && !errors.As(err, new(statusError)): // aborted by shutdown, so the attempt does not count
 		o.Due = s.opts.Now()
 	default:

@@ -63,15 +63,13 @@ inBrowser('the first page shows undelivered orders and open refunds', desktop, a
   await payLate('cs_withheld', 'payments/1/fail', 'complete');
   await eventually(async () => {
     const { body } = await backEnd('GET', '/v1/tasks', undefined, { Authorization: `Bearer ${keys.support}` });
-    assert.deepEqual(body.counts, { order_undelivered: 1, refund_owed: 1, refund_processing: 1, refund_withheld: 1 });
-    assert.deepEqual([body.dropped_orders.count, body.unconfirmed_orders.count], [1, 1]);
+    assert.deepEqual(body.counts, { order_undelivered: 3, refund_owed: 1, refund_processing: 1, refund_withheld: 1 });
   }, 60_000);
 
   await signIn(page);
   const tasks = region(page, 'Needs attention');
   const group = (/** @type {string} */ hasText) => tasks.locator('details', { hasText });
-  await expectText(tasks, /1 paid order rejected by the shop.*410.*this node.*1 paid order may not have arrived.*web page/);
-  await expectText(group('1 paid order not received'), /A-1001.*status 403/);
+  await expectText(group('3 paid orders not received'), /A-1001.*status 403.*A-1002.*status 410.*A-1003.*web page/);
   await expectText(group('1 refund withheld'), /cs_withheld/);
   await expectText(group('1 refund owed'), /cs_owed/);
   await checkAccessibility(page, 'office-tasks');

@@ -54,7 +54,7 @@ var drills = []drill{
 	},
 	{"refunds", refundsFail, []string{"A refund fails", "A refund is withheld"}, []string{"CartdRefundFailing", "CartdRefundWithheld"}},
 	{"overload", nodeIsOverloaded, []string{"A node is overloaded"}, []string{"CartdOverloaded"}},
-	{"order-dropped", orderIsDropped, []string{"An order may not have arrived"}, []string{"CartdOrdersDropped"}},
+	{"order-unacknowledged", orderIsNotAcknowledged, []string{"Webhooks are not delivered"}, nil},
 	{"refuses-all", databaseRejectsAllWrites, []string{"The database rejects writes or logins"}, nil},
 	{"refuses-carts", databaseRejectsCarts, []string{"The database rejects writes or logins"}, []string{"CartdCartsRefused"}},
 	{"disk-full", databaseDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},

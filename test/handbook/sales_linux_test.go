@@ -142,24 +142,19 @@ func salesNeedIntervention(in *incident) {
 	in.Inline("cartd webhooks resend --all").Succeeds()
 }
 
-func orderIsDropped(in *incident) {
+func orderIsNotAcknowledged(in *incident) {
 	url, receiver := in.fakeService("<html>Back soon</html>")
 	s := in.site(2, "--webhook-url", url, "--webhook-secret-file", filetest.New(in.t, "whsec_"+harness.Keygen(in.t)), "--drain-time", "0s")
 	in.start(s)
-	a, b := s.Machines[0], s.Machines[1]
+	a := s.Machines[0]
 
 	a.SellAll(a.Create(1))
-	in.awaitStatus("paid orders answered with a web page")
-	in.awaitNoAlerts()
+	in.awaitStatus("failed and waiting for a retry", "the response is a web page")
 
 	receiver.Store(http.StatusGone)
-	sale := filepath.Base(a.SellAll(a.Create(1)))
-	in.awaitStatus("paid orders dropped after a 410")
-	in.awaitText(func() string { return a.Output() + b.Output() }, "checkout_completed_"+sale)
-	in.awaitFiring("CartdOrdersDropped")
+	a.SellAll(a.Create(1))
+	in.awaitText(in.status, "failed and waiting for a retry: 2")
 
 	receiver.Store(http.StatusNoContent)
-	in.o.Start("cartd webhooks resend checkout_completed_" + sale).Succeeds()
-	a.Restart()
-	b.Restart()
+	in.Inline("cartd webhooks resend --all").Succeeds()
 }

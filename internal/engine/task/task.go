@@ -56,10 +56,3 @@ type Page struct {
 type Ledger interface {
 	Tasks(ctx context.Context, q Query, now time.Time) (Page, error)
 }
-
-// Orders counts orders that may not have reached the shop, although their webhooks have left the outbox. Only the node that
-// sent them knows of them, until it stops.
-type Orders struct {
-	Count  int64
-	Oldest time.Time // when the earliest of them was completed
-}

@@ -141,9 +141,6 @@ var (
 	mWebhooksGivenUp = describe("webhooks_given_up", "Undelivered webhooks in the ledger that are no longer retried.")
 	mWebhookTries    = describe("webhook_tries_total", "Webhook delivery attempts by this node, by outcome.", "outcome")
 
-	mOrdersDropped     = describe("webhooks_dropped_orders", "Paid orders whose webhooks this process has dropped after status 410.")
-	mOrdersUnconfirmed = describe("webhooks_unconfirmed_orders", "Paid orders for whose webhooks this process got a web page with status 2xx.")
-
 	mPayloadsRefused  = describe("payloads_refused_total", "Changes from peers that were rejected, by reason.", "reason")
 	mPayloadsRepeated = describe("payloads_repeated_total", "Changes from peers that this node already had.")
 

@@ -308,8 +308,6 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.gauge(mWebhooksGivenUp, float64(w.GivenUp))
 	e.counter(mWebhookTries, float64(w.Delivered), "delivered")
 	e.counter(mWebhookTries, float64(w.Failed), "failed")
-	e.gauge(mOrdersDropped, float64(w.DroppedOrders.Count))
-	e.gauge(mOrdersUnconfirmed, float64(w.UnconfirmedOrders.Count))
 }
 
 func (e emitter) watches(w status.Watches) {

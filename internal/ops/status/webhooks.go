@@ -18,10 +18,8 @@ type Webhooks struct {
 	LateOrders   int64     `json:"late_orders,omitempty"` // checkout.completed webhooks that are late or given up; 0 if this node sends none
 
 	// Counters of this node since startup.
-	Delivered         int64  `json:"delivered"`
-	Failed            int64  `json:"failed"`
-	DroppedOrders     Orders `json:"dropped_orders,omitzero"`     // answered with 410
-	UnconfirmedOrders Orders `json:"unconfirmed_orders,omitzero"` // answered with a web page and status 2xx
+	Delivered int64 `json:"delivered"`
+	Failed    int64 `json:"failed"`
 
 	Pacing Pacing `json:"pacing,omitzero"`
 }
@@ -30,17 +28,6 @@ type Webhooks struct {
 type Pacing struct {
 	WaitSeconds float64 `json:"wait_seconds"`
 	InFlight    int     `json:"in_flight"` // deliveries at that time
-}
-
-// Orders counts checkout.completed webhooks.
-type Orders struct {
-	Count  int64     `json:"count"`
-	Oldest time.Time `json:"oldest"` // when the earliest of these checkouts was completed
-}
-
-// remedy says how to get the orders.
-func (o Orders) remedy() string {
-	return "see cartd checkouts list --completed-from " + o.Oldest.UTC().Format(time.RFC3339) + ", or resend the ids in the log"
 }
 
 // HasLateOrders reports whether any node knows of a paid order whose webhook is late or was given up.
@@ -67,11 +54,5 @@ func (all *findings) webhooks(doc *Document, w Webhooks) {
 	}
 	if w.GivenUp > 0 {
 		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", w.GivenUp)
-	}
-	if o := w.DroppedOrders; o.Count > 0 {
-		all.add(OK, "webhooks", "paid orders dropped after a 410: %d; %s", o.Count, o.remedy())
-	}
-	if o := w.UnconfirmedOrders; o.Count > 0 {
-		all.add(OK, "webhooks", "paid orders answered with a web page: %d; check that they arrived: %s", o.Count, o.remedy())
 	}
 }

@@ -59,13 +59,11 @@ export function Tasks() {
   if (value === null) return html`<p class="callout">Undelivered orders and open refunds are not shown, because this node is not upgraded yet.</p>`;
   if (!value) return error && placeholder;
 
-  const { counts, dropped_orders: dropped, unconfirmed_orders: unconfirmed } = value;
+  const { counts } = value;
   const present = groups.filter(({ kind }) => counts[kind]);
-  if (present.length + dropped.count + unconfirmed.count === 0) return null;
+  if (present.length === 0) return null;
   return html`
     <section class="tasks" aria-label="Needs attention">
-      <${OrdersToCheck} orders=${dropped} state="rejected by the shop" cause="Its webhook responded with status 410, which ends the retries." />
-      <${OrdersToCheck} orders=${unconfirmed} state="may not have arrived" cause="The shop responded with a web page, as a bot check does." />
       ${present.map((group) => html`<${Group} ...${group} count=${counts[group.kind]} />`)}
     </section>`;
 }
@@ -77,14 +75,4 @@ function Group(/** @type {typeof groups[number] & { count: number }} */ { kind, 
       <p>${advice}</p>
       <${PagedTable} name="tasks" filters=${{ kind }} row=${row} empty="None is left." />
     </details>`;
-}
-
-function OrdersToCheck(/** @type {{ orders: Schemas['OrderCount'], state: string, cause: string }} */ { orders, state, cause }) {
-  if (orders.count === 0) return null;
-  return html`
-    <div class="callout warning">
-      <p><strong>${counted(orders.count, 'paid order')} ${state}</strong></p>
-      <p>${cause} Check that the shop has every order since ${time(orders.oldest)}.</p>
-      <p>This counts only the orders that this node has sent since it started. Its log names them.</p>
-    </div>`;
 }
