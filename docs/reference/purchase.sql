@@ -62,7 +62,8 @@ COMMIT;
 -- =====================================================================================================================
 
 -- 3.1
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
+SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server,
+    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), TRUE);
 
 -- 3.2
 INSERT INTO cartd_ledger_carts (cart, touched_at)
@@ -214,8 +215,7 @@ COMMIT;
 -- 6. StartPayment
 -- =====================================================================================================================
 
--- 6.1
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
+-- 6.1 is the same as 3.1.
 
 -- 6.2
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;
@@ -542,8 +542,7 @@ WHERE id = @id;
 -- 7. SetWatchedReference
 -- =====================================================================================================================
 
--- 7.1
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
+-- 7.1 is the same as 3.1.
 
 -- 7.2
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;
@@ -579,8 +578,7 @@ SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_
 -- 9. Sell
 -- =====================================================================================================================
 
--- 9.1
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
+-- 9.1 is the same as 3.1.
 
 -- 9.2
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;

@@ -112,13 +112,21 @@ func (s server) transact(ctx context.Context, t sqlledger.Transaction, queue fun
 
 // queueGuard adds a statement that divides by zero on the wrong server. Plain SQL has no other way to abort a transaction
 // conditionally. The start time is cheaper to read than the incarnation, and a primary keeps its timeline until it restarts.
-func (s server) queueGuard(b *pgx.Batch) {
-	const sameLedger = "EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1)"
-	if s.started == 0 {
-		b.Queue("SELECT 1 / ("+sameLedger+")::INT AS same_server", s.id)
-		return
+//
+// If t writes, the same statement makes its commit durable.
+func (s server) queueGuard(b *pgx.Batch, t sqlledger.Transaction) {
+	condition := "EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1)"
+	args := []any{s.id}
+	if s.started != 0 {
+		condition += " AND pg_postmaster_start_time() = $2"
+		args = append(args, time.UnixMicro(s.started))
 	}
-	b.Queue("SELECT 1 / ("+sameLedger+" AND pg_postmaster_start_time() = $2)::INT AS same_server", s.id, time.UnixMicro(s.started))
+
+	sql := "SELECT 1 / (" + condition + ")::INT AS same_server"
+	if !t.ReadOnly() {
+		sql += ", " + store.DurableCommit
+	}
+	b.Queue(sql, args...)
 }
 
 // allowCustomPlans undoes GenericPlans for one transaction.
@@ -132,7 +140,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confir
 		return checkout.ErrNoPayments
 	}
 	err := s.transact(ctx, t, func(b *pgx.Batch) {
-		s.queueGuard(b)
+		s.queueGuard(b, t)
 		if slices.ContainsFunc(t, readsRange) {
 			b.Queue(allowCustomPlans)
 		}

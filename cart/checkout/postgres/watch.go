@@ -264,9 +264,9 @@ const restoreID = "INSERT INTO cartd_ledger (id) SELECT replace(gen_random_uuid(
 // setUp migrates the schema and detects whether the server reports its timeline.
 func (w *watched) setUp(ctx context.Context) error {
 	var hasTables, mayCreate bool
-	var version, synchronous string
+	var version string
 	err := w.queryRow(ctx, `SELECT to_regclass('cartd_ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE),
-		version(), coalesce(current_setting('synchronous_commit', TRUE), '')`, &hasTables, &mayCreate, &version, &synchronous)
+		version()`, &hasTables, &mayCreate, &version)
 	switch {
 	case err != nil:
 		return err
@@ -288,13 +288,14 @@ func (w *watched) setUp(ctx context.Context) error {
 		return err
 	}
 	if !w.opts.ReadOnly {
-		if err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) { b.Queue(restoreID) }); err != nil {
+		err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) {
+			b.Queue("SELECT " + store.DurableCommit)
+			b.Queue(restoreID)
+		})
+		if err != nil {
 			return err
 		}
 		w.extend(ctx)
-		if synchronous == "off" && !w.hadTables {
-			w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales; set it to on")
-		}
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.distributed = isDistributed(version)
