@@ -27,7 +27,7 @@ var shopSKUs = func() (skus []string) {
 
 // shopSetup is what cartd init --shop writes.
 type shopSetup struct {
-	settings, secrets      map[string]string // the variables of the node, and of the back end
+	settings, secrets      harness.Variables // of the node, and of the back end
 	caddyfile, nginxConfig string
 }
 
@@ -37,27 +37,8 @@ func initShop(tb testing.TB, program string) shopSetup {
 		tb.Fatalf("cartd init: %v\n%s", err, out)
 	}
 	read := func(name string) string { return filetest.Content(tb, filepath.Join(dir, name)) }
-	return shopSetup{parseVariables(read("etc/cartd.env")), parseVariables(read("backend.env")), read("Caddyfile"), read("nginx.conf")}
-}
-
-func parseVariables(text string) map[string]string {
-	variables := make(map[string]string)
-	for line := range strings.Lines(text) {
-		if name, value, _ := strings.Cut(strings.TrimSpace(line), "="); strings.HasPrefix(name, "CARTD_") {
-			variables[name] = strings.Trim(value, "'")
-		}
-	}
-	return variables
-}
-
-// flags returns the settings as arguments that follow [harness.ServeArgs].
-func (s shopSetup) flags() []string {
-	flags := []string{"--dev=false"}
-	for variable, value := range s.settings {
-		name := strings.ReplaceAll(strings.TrimPrefix(variable, "CARTD_"), "_", "-")
-		flags = append(flags, "--"+strings.ToLower(name)+"="+value)
-	}
-	return flags
+	variables := func(name string) harness.Variables { return harness.ReadVariables(tb, filepath.Join(dir, name)) }
+	return shopSetup{variables("etc/cartd.env"), variables("backend.env"), read("Caddyfile"), read("nginx.conf")}
 }
 
 func (s shopSetup) bearer() string { return "Bearer " + s.secrets["CARTD_API_KEY"] }
@@ -91,7 +72,7 @@ func newShopSite(tb testing.TB, of build, pool workerPool) *shopSite {
 }
 
 func (s *shopSite) startNode() {
-	node := harness.LaunchCommand(s.tb, exec.Command(s.build.program, append(harness.ServeArgs(), s.flags()...)...))
+	node := harness.LaunchCommand(s.tb, exec.Command(s.build.program, append(harness.ServeArgs(), s.settings.Flags()...)...))
 	if node.API == "" {
 		s.tb.Fatalf("cartd did not start:\n%s", node.Output())
 	}
@@ -113,7 +94,7 @@ func (s *shopSite) startRegion(nodes int) {
 	delete(s.settings, "CARTD_DATA_DIR")
 	database := pgtest.Start(s.tb, fmt.Sprint("max_connections=", max(100, 15*nodes+10))) // as docs/postgresql.md requires
 
-	c := harness.NewCluster(s.tb, 0, database.URL, s.flags()...)
+	c := harness.NewCluster(s.tb, 0, database.URL, s.settings.Flags()...)
 	for range nodes {
 		n := c.LaunchProgram(s.build.program, "127.0.0.1:0")
 		c.Nodes = append(c.Nodes, n)

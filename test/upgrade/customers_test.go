@@ -6,15 +6,12 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
-	"net/http"
-	"slices"
 	"time"
 
 	"cartd/test/internal/harness"
 )
 
-// newcomer is a guest who tries to log in and buy during an upgrade. These requests must return upgrade-pending until
-// no 0.1.0 node is left.
+// newcomer is a guest who logs in and buys, again and again, during an upgrade.
 type newcomer struct {
 	mixedRegion
 	as         []string
@@ -34,29 +31,10 @@ func (c *newcomer) browse() {
 	c.Node(0).Operate(c.guest, "set", "MUG", 2)
 }
 
-func (c *newcomer) try(outdated []int) {
+func (c *newcomer) buyEverywhere() {
 	c.T.Helper()
-	for i, n := range c.Nodes {
-		if len(outdated) == 0 {
-			c.wantServed(n)
-		} else if !slices.Contains(outdated, i) {
-			c.wantPending(n)
-		}
-	}
-}
-
-func (c *newcomer) wantPending(n *harness.ClusterNode) {
-	c.T.Helper()
-	seen := n.Insist("GET", c.guest.Path(), "").Header.Get("Cart-Context")
-	for _, a := range []harness.Response{
-		n.Must("GET", "/v1/me/cart?currency=USD", "", c.as...),
-		n.Must("POST", harness.MergePath, c.guest.Merging(), c.as...),
-		n.Must("POST", c.guest.Path()+"/checkout", "", "Cart-Context", seen),
-		n.Must("DELETE", harness.CustomerPath(c.as[1]), ""),
-	} {
-		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/upgrade-pending" || a.Header.Get("Retry-After") == "" {
-			c.T.Errorf("with a node of 0.1.0 in the region: got %d %v %s, want 503 upgrade-pending with Retry-After", a.Status, a.Header, a.Body)
-		}
+	for _, n := range c.Nodes {
+		c.wantServed(n)
 	}
 }
 

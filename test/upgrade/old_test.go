@@ -139,39 +139,11 @@ func TestUpgradeOldCart(t *testing.T) {
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	seen = request(c.nginx, "DELETE", c.line, "", 1-units)
 
-	// After two downgrades, at least one node of 0.1.0 owns the cart. That release has always returned a context
-	// that is too long for nginx.
+	// The latest release reads the checkpoints that this build wrote, and accepts contexts that name them.
 	for i := range 2 {
-		c.install(i, released.First.Program(t))
-		c.awaitOutdated([]int{0, 1}[:i+1]...)
-		c.nginx = behindNginx(t, c.Nodes[i+1:])
-		for range c.Nodes[i+1:] {
-			c.Everywhere(c.old, time.Now().Add(time.Minute))
-			if context := request(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
-				t.Errorf("got a context that 0.1.0 would reject: %s", context)
-			}
-			if a := c.nginx.Insist("GET", c.old, ""); rules.NamesCheckpoints(a.Header.Get("Cart-Context")) {
-				t.Errorf("got a context that 0.1.0 would reject: %v", a.Header)
-			}
-		}
-		c.Node(i).Insist("POST", c.old+"/line-items", harness.OneTee, "Cart-Context", c.held)
-		units++
+		c.install(i, released.Latest().Program(t))
 	}
-	for i := range 2 {
-		c.install(i, currentProgram(t))
-	}
-	c.awaitOutdated()
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	c.nginx = behindNginx(t, c.Nodes)
 	wantCompact()
-
-	// Later releases read the checkpoints that this build wrote, and accept contexts that name them.
-	for _, release := range released.All[1:] {
-		for i := range 2 {
-			c.install(i, release.Program(t))
-		}
-		c.Everywhere(c.old, time.Now().Add(time.Minute))
-		c.nginx = behindNginx(t, c.Nodes)
-		wantCompact()
-	}
 }

@@ -12,9 +12,9 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestRollbackOfARegionThatRanAlone checks that 0.4.0 ignores the record of having run alone, and drops it when it meets
-// another region.
-func TestRollbackOfARegionThatRanAlone(t *testing.T) {
+// TestUpgradeRegionWithAnotherLedger checks that a region still refuses to sell if it met one with another ledger under 0.4.0,
+// which did not record whether a region had run alone.
+func TestUpgradeRegionWithAnotherLedger(t *testing.T) {
 	t.Parallel()
 	key, url, old := harness.NewKey(t), pgtest.New(t), released.Fourth.Program(t)
 	start := func(program, region, url string, args ...string) *harness.ClusterNode {
@@ -26,16 +26,11 @@ func TestRollbackOfARegionThatRanAlone(t *testing.T) {
 	}
 	joinsNothing := []string{"--join-wan", "127.0.0.1:1"}
 
-	for _, args := range [][]string{nil, joinsNothing} {
-		eu := start(currentProgram(t), "eu", url, args...)
-		eu.Pay(eu.NewPurchase())
-		eu.Terminate()
-	}
+	eu := start(old, "eu", url)
+	eu.Pay(eu.NewPurchase())
+	eu.Terminate()
 
-	eu := start(old, "eu", url, joinsNothing...)
-	if !eu.Status().AwaitsRegions {
-		t.Error("0.4.0 does not wait for another region")
-	}
+	eu = start(old, "eu", url, joinsNothing...)
 	us := start(old, "us", pgtest.New(t), "--join-wan", eu.WAN)
 	eu.AwaitStatus(t, "the nodes use different ledgers")
 	eu.Terminate()

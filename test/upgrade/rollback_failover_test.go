@@ -15,25 +15,22 @@ import (
 // failover, although the old primary is running and comes first in the URL.
 func TestUpgradeRollbackPromotedServer(t *testing.T) {
 	forReleasesSince(t, released.Seventh, func(t *testing.T, release released.Release) {
-		for name, programs := range map[string]struct{ before, after string }{
-			"upgrade":  {release.Program(t), currentProgram(t)},
-			"rollback": {currentProgram(t), release.Program(t)},
-		} {
-			t.Run(name, func(t *testing.T) {
+		for _, step := range changesOf(t, release) {
+			t.Run(step.name, func(t *testing.T) {
 				primary := pgtest.Start(t)
 				standby := primary.Standby(t)
 				s := &shop{t: t, Merchant: harness.NewMerchant(t)}
 				d := &standalone{t: t, args: s.Args("--database-url", primary.Either(standby))}
-				d.run(programs.before)
+				d.run(step.from)
 
 				primary.Stop(t)
 				standby.Promote(t)
-				s.nodes = d.run(programs.before)
+				s.nodes = d.run(step.from)
 				p := s.open(s.node().Guest("EUR"), s.BackEnd)
 				s.payOnSecondAttempt(p)
 
 				primary.Restart(t)
-				s.nodes = d.run(programs.after)
+				s.nodes = d.run(step.to)
 				harness.Expect(t, http.StatusOK, s.node(), "GET", p.cart.Path(), "", p.cart.As...)
 				s.complete(p, 2)
 			})

@@ -25,7 +25,7 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 		s := &shop{t: t, Merchant: harness.NewMerchant(t)}
 		d := &standalone{t: t, args: s.Args("--data-dir", dir, "--ledger-url", ledger.URL, "--database-lag", "5m")}
 		s.nodes = d.run(release.Program(t))
-		for _, next := range []string{currentProgram(t), release.Program(t)} {
+		for _, step := range changesOf(t, release) {
 			deleted := s.open(s.node().Guest("EUR"), s.BackEnd)
 			s.startAttempt(deleted, 1) // only the queued erasure, and not the tombstone, reaches a checkout that is being paid
 			standby := ledger.Standby(t)
@@ -44,7 +44,7 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 
 			ledger = standby // it lacks the sale
 			d = &standalone{t: t, args: s.Args("--data-dir", dir, "--ledger-url", ledger.URL, "--database-lag", "5m")}
-			s.nodes = d.run(next)
+			s.nodes = d.run(step.to)
 			harness.Await(t, "the sale is in the ledger again", func() bool {
 				a := s.node().Must("GET", sold.path(), "", s.BackEnd...)
 				return a.Status == http.StatusOK && harness.Decode[api.Checkout](t, a).State == api.CheckoutStateCompleted
@@ -59,20 +59,15 @@ func TestUpgradeRollbackProductsFallback(t *testing.T) {
 	forReleasesSince(t, released.Seventh, func(t *testing.T, release released.Release) {
 		products := filetest.New(t, "")
 		d := &standalone{t: t, args: harness.NewMerchant(t).Args("--data-dir", t.TempDir(), "--products", products, "--products-fallback")}
-		for _, step := range []struct {
-			writer, reader string
-			euros          int
-		}{
-			{release.Program(t), currentProgram(t), 12},
-			{currentProgram(t), release.Program(t), 15},
-		} {
-			harness.NoError(t, os.WriteFile(products, fmt.Appendf(nil, "sku,price,currency\nMUG,%d.00,EUR\n", step.euros), 0o600))
-			d.run(step.writer)
+		for i, step := range changesOf(t, release) {
+			euros := 12 + i
+			harness.NoError(t, os.WriteFile(products, fmt.Appendf(nil, "sku,price,currency\nMUG,%d.00,EUR\n", euros), 0o600))
+			d.run(step.from)
 			harness.NoError(t, os.WriteFile(products, []byte("<html>Service unavailable</html>\n"), 0o600))
-			n := d.run(step.reader)[0]
+			n := d.run(step.to)[0]
 
 			added := n.Operate(n.Guest("EUR"), "add", "MUG", 1)
-			if want := fmt.Sprintf(`"amount":%d00`, step.euros); !strings.Contains(string(added.Body), want) {
+			if want := fmt.Sprintf(`"amount":%d00`, euros); !strings.Contains(string(added.Body), want) {
 				t.Errorf("got the cart %s, want %s", added.Body, want)
 			}
 		}

@@ -21,17 +21,16 @@ func TestUpgradeRollbackSalesLimit(t *testing.T) {
 		products := filetest.New(t, "sku,price,currency,sales_limit\nMUG,10.00,EUR,4\n")
 		d := &standalone{t: t, args: s.Args("--data-dir", t.TempDir(), "--products", products, "--products-stock")}
 		s.nodes = d.run(release.Program(t))
-		for _, step := range []struct{ program, sold, status string }{
-			{currentProgram(t), `"sold":2`, "available"},
-			{release.Program(t), `"sold":4`, "sold_out"},
-		} {
+		wants := []struct{ sold, status string }{{`"sold":2`, "available"}, {`"sold":4`, "sold_out"}}
+		for i, step := range changesOf(t, release) {
+			want := wants[i]
 			s.payOnSecondAttempt(s.open(s.node().Guest("EUR"), s.BackEnd))
-			s.nodes = d.run(step.program)
-			if limits := s.succeed("GET", "/v1/sales-limits", "", s.Office...); !strings.Contains(string(limits.Body), step.sold) {
-				t.Errorf("got the limits %s, want %s", limits.Body, step.sold)
+			s.nodes = d.run(step.to)
+			if limits := s.succeed("GET", "/v1/sales-limits", "", s.Office...); !strings.Contains(string(limits.Body), want.sold) {
+				t.Errorf("got the limits %s, want %s", limits.Body, want.sold)
 			}
-			harness.Await(t, "the mug is "+step.status, func() bool {
-				return strings.Contains(string(s.succeed("GET", "/v1/availability?currency=EUR&sku=MUG", "").Body), step.status)
+			harness.Await(t, "the mug is "+want.status, func() bool {
+				return strings.Contains(string(s.succeed("GET", "/v1/availability?currency=EUR&sku=MUG", "").Body), want.status)
 			})
 		}
 	})
@@ -55,7 +54,7 @@ func TestUpgradeRollbackQuoteWithCode(t *testing.T) {
 		}
 		d := &standalone{t: t, args: harness.NewMerchant(t).Args(slices.Concat(backEnd.Args(), []string{"--data-dir", t.TempDir()})...)}
 		n := d.run(release.Program(t))[0]
-		for _, next := range []string{currentProgram(t), release.Program(t)} {
+		for _, step := range changesOf(t, release) {
 			setDiscounts("-100", "-200")
 			c := n.Guest("EUR")
 			n.Operate(c, "add", "MUG", 1)
@@ -66,7 +65,7 @@ func TestUpgradeRollbackQuoteWithCode(t *testing.T) {
 			}
 			body := `{"quote_id":"` + *shown.ID + `"}`
 
-			n = d.run(next)[0]
+			n = d.run(step.to)[0]
 			setDiscounts("-200", "-100")
 			harness.Expect(t, http.StatusConflict, n, "POST", c.Path()+"/checkout", body, headers...)
 			setDiscounts("-100", "-200")

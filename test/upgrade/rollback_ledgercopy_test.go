@@ -11,10 +11,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeRollbackLedgerCopy checks that this build and a release read each other's announced health checks: if one of them
+// TestUpgradeRollbackLedgerCopy checks that this build and the latest release read each other's announced health checks: if one of them
 // uses a copy of the ledger, both must report it.
 func TestUpgradeRollbackLedgerCopy(t *testing.T) {
-	forReleasesSince(t, released.Eighth, func(t *testing.T, release released.Release) {
+	forLatestRelease(t, func(t *testing.T, release released.Release) {
 		region := &harness.Cluster{T: t, URL: pgtest.New(t), Key: harness.NewKey(t)}
 		start := func(program, ledgerURL string) *harness.ClusterNode {
 			region.Args = []string{"--drain-time", "0s", "--ledger-url", ledgerURL}

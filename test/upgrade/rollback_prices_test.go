@@ -16,7 +16,6 @@ import (
 func TestUpgradeRollbackHeldPrice(t *testing.T) { forReleasesSince(t, released.Fourth, testHeldPrice) }
 
 func testHeldPrice(t *testing.T, release released.Release) {
-	previous, current := release.Program(t), currentProgram(t)
 	m := harness.NewMerchant(t)
 	args := m.Args("--data-dir", t.TempDir())
 	d := &standalone{t: t}
@@ -24,7 +23,7 @@ func testHeldPrice(t *testing.T, release released.Release) {
 		d.args = slices.Concat(args, []string{"--products", filetest.New(t, "sku,price,currency\nMUG,"+price+",EUR\n")})
 		return d.run(program)[0]
 	}
-	for _, step := range []struct{ name, from, to string }{{"upgrade", previous, current}, {"rollback", current, previous}} {
+	for _, step := range changesOf(t, release) {
 		n := sellAt("10.00", step.from)
 		held, following := n.Guest("EUR"), n.Guest("EUR")
 		n.Insist("POST", held.Path()+"/line-items", `{"hold_price":true,`+mugs[1:], m.BackEnd...)

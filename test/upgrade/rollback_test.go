@@ -17,18 +17,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// forReleasesSince runs a parallel subtest for first and for each later release.
-func forReleasesSince(t *testing.T, first released.Release, test func(*testing.T, released.Release)) {
-	t.Parallel()
-	for _, release := range released.Since(first) {
-		t.Run(release.Name(), func(t *testing.T) {
-			t.Parallel()
-			test(t, release)
-		})
-	}
-}
-
-// TestUpgradeRollback checks that a shop that uses no new feature can roll back to its release.
+// TestUpgradeRollback checks that a shop can upgrade from its release, and roll back to the latest one if it uses no new feature.
 func TestUpgradeRollback(t *testing.T) {
 	forReleasesSince(t, released.Fourth, func(t *testing.T, release released.Release) {
 		testRollback(t, release, storiesOf(release))
@@ -45,8 +34,8 @@ func TestUpgradeRollbackPaymentsAndAgents(t *testing.T) {
 	})
 }
 
-// testRollback upgrades all nodes, rolls them back and upgrades them again. Every story begins before each of these steps,
-// and continues after each later step. args are additional flags of the nodes.
+// testRollback upgrades all nodes. For the latest release, it then rolls them back and upgrades them again. Every story begins
+// before each of these steps, and continues after each later step. args are additional flags of the nodes.
 func testRollback(t *testing.T, release released.Release, stories []story, args ...string) {
 	for _, test := range []struct {
 		name   string
@@ -62,29 +51,28 @@ func testRollback(t *testing.T, release released.Release, stories []story, args 
 			return &standalone{t: t, args: append(args, "--database-url", pgtest.New(t))}
 		}},
 		{"region on PostgreSQL", func(t *testing.T, args []string) deployment {
-			return &rollingRegion{t: t, args: args}
+			return &regional{t: t, args: args, rolls: release == released.Latest()}
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			previous := release.Program(t)
-			current := currentProgram(t)
+			changes := changesOf(t, release)
+			if release == released.Latest() {
+				changes = append(changes, change{"second upgrade", release.Program(t), currentProgram(t)})
+			}
+
 			s := &shop{t: t, Merchant: harness.NewMerchant(t), inbox: newInbox(t)}
 			webhooks := harness.ReceiveWebhooks(t, s.inbox.receive)
 			d := test.deploy(t, slices.Concat(s.Args(webhooks...), args))
-			s.nodes = d.run(previous)
+			s.nodes = d.run(release.Program(t))
 
 			var sequels []func()
-			for _, step := range []struct{ name, program string }{
-				{"upgrade", current},
-				{"rollback", previous},
-				{"second upgrade", current},
-			} {
+			for _, step := range changes {
 				for _, begin := range stories {
 					sequels = append(sequels, begin(s))
 				}
 				t.Log(step.name)
-				s.nodes = d.run(step.program)
+				s.nodes = d.run(step.to)
 				s.inbox.resume()
 				for _, sequel := range sequels {
 					sequel()
@@ -139,22 +127,26 @@ func (d *standalone) stop() {
 	}
 }
 
-// rollingRegion is a deployment of three nodes that are restarted one at a time.
-type rollingRegion struct {
+// regional is a deployment of three nodes.
+type regional struct {
 	t      *testing.T
 	args   []string
+	rolls  bool // the nodes are restarted one at a time, instead of all together
 	region mixedRegion
 }
 
-func (d *rollingRegion) run(program string) []*harness.Process {
+func (d *regional) run(program string) []*harness.Process {
 	d.t.Helper()
-	if d.region.Cluster == nil {
+	switch {
+	case d.region.Cluster == nil:
 		d.region = newMixedRegion(d.t, pgtest.New(d.t), program, d.args...)
-	} else {
+	case d.rolls:
 		for i := range d.region.Nodes {
 			d.region.install(i, program)
 			d.region.wantNoRejectedPayloads()
 		}
+	default:
+		d.region.stopAndStart(program)
 	}
 	d.region.Placed()
 	d.region.awaitOutdated()

@@ -40,42 +40,19 @@ func (r mixedRegion) processes() (all []*harness.Process) {
 	return all
 }
 
-// TestUpgradeTickets checks that version 0.1.0 and this build accept each other's tickets. Tickets derived from a
-// backup must stop working once version 0.1.0 is gone.
+// TestUpgradeTickets checks that this build and the latest release accept each other's tickets, and reject one derived from
+// a backup.
 func TestUpgradeTickets(t *testing.T) {
 	t.Parallel()
-	r := oddRegion(t, currentProgram(t), withoutDev, released.First.Program(t), withoutDev)
-	r.expectTickets(t, http.StatusOK)
-	r.install(2, currentProgram(t))
-	r.Placed()
-	r.awaitOutdated()
-	r.expectTickets(t, http.StatusNotFound)
-}
-
-// TestUpgradeTicketsOfLaterReleases checks that this build and each release after the first accept each other's tickets,
-// and reject one derived from a backup.
-func TestUpgradeTicketsOfLaterReleases(t *testing.T) {
-	t.Parallel()
-	for _, release := range released.All[1:] {
-		t.Run(release.Commit, func(t *testing.T) {
-			t.Parallel()
-			r := oddRegion(t, currentProgram(t), withoutDev, release.Program(t), withoutDev)
-			r.expectTickets(t, http.StatusNotFound)
-		})
-	}
-}
-
-// expectTickets checks that every node accepts every node's tickets, and responds with fromBackup to one derived from a backup.
-func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
-	t.Helper()
-	all := r.processes()
+	all := oddRegion(t, currentProgram(t), withoutDev, released.Latest().Program(t), withoutDev).processes()
 	for _, owner := range all {
 		c := harness.NewGuestCart(t, owner)
 		for _, maker := range all {
 			c.ExpectTicket(t, http.StatusOK, c.Ticket(t, maker), all...)
 		}
-		c.ExpectTicket(t, fromBackup, c.TicketFromBackup(t, time.Minute), all...)
+		c.ExpectTicket(t, http.StatusNotFound, c.TicketFromBackup(t, time.Minute), all...)
 	}
+
 	c := harness.NewGuestCart(t, all[0])
 	c.ExpectTicket(t, http.StatusNotFound, c.TicketFromBackup(t, time.Hour), all[0])
 }
@@ -84,22 +61,20 @@ func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
 // node also has --dev.
 func TestUpgradeDev(t *testing.T) {
 	t.Parallel()
-	for _, release := range released.All {
-		old, current := release.Program(t), currentProgram(t)
-		for _, test := range []struct {
-			name, others, owner string
-			args                []string
-			expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
-		}{
-			{"released owner", current, old, withoutDev, harness.GuestCart.ExpectClosed},
-			{"current owner", old, current, withoutDev, harness.GuestCart.ExpectClosed},
-			{"dev on all nodes", old, current, nil, harness.GuestCart.ExpectOpen},
-		} {
-			t.Run(release.Commit+"/"+test.name, func(t *testing.T) {
-				t.Parallel()
-				all := oddRegion(t, test.others, test.args, test.owner, nil).processes()
-				test.expect(harness.NewGuestCart(t, all[2]), t, all[:2]...)
-			})
-		}
+	old, current := released.Latest().Program(t), currentProgram(t)
+	for _, test := range []struct {
+		name, others, owner string
+		args                []string
+		expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
+	}{
+		{"released owner", current, old, withoutDev, harness.GuestCart.ExpectClosed},
+		{"current owner", old, current, withoutDev, harness.GuestCart.ExpectClosed},
+		{"dev on all nodes", old, current, nil, harness.GuestCart.ExpectOpen},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			all := oddRegion(t, test.others, test.args, test.owner, nil).processes()
+			test.expect(harness.NewGuestCart(t, all[2]), t, all[:2]...)
+		})
 	}
 }

@@ -355,6 +355,11 @@ type purchase struct {
 
 func (p purchase) path() string { return "/v1/checkouts/" + p.id }
 
+// mugs adds two units at a back end's price.
+const mugs = `{"sku":"MUG","quantity":2,"unit_price":{"amount":1000,"currency":"EUR"}}`
+
+var shipping = fmt.Sprintf(`{"type":"shipping","label":"Standard","amount":{"amount":%d,"currency":"EUR"}}`, harness.ShopShipping)
+
 const (
 	personalData  = `{"email":"ada@shop.example","shipping_address":{"name":"Ada Lovelace","country":"DE"}}`
 	purchaseTotal = 2000 + harness.ShopShipping

@@ -19,10 +19,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeTicketsOfCustomers checks that this build and a release accept each other's tickets for a JWT, and
-// that a ticket's stream ends with its JWT after the upgrade.
+// TestUpgradeTicketsOfCustomers checks that this build and the latest release accept each other's tickets for a JWT,
+// and that a ticket's stream ends with its JWT after the upgrade.
 func TestUpgradeTicketsOfCustomers(t *testing.T) {
-	forReleasesSince(t, released.Fourth, testTicketsOfCustomers)
+	forLatestRelease(t, testTicketsOfCustomers)
 }
 
 func testTicketsOfCustomers(t *testing.T, release released.Release) {

@@ -21,13 +21,7 @@ import (
 	"cartd/test/internal/variant"
 )
 
-func currentProgram(t testing.TB) string {
-	t.Helper()
-	cartd, _ := harness.Build(t)
-	return cartd
-}
-
-// mixedRegion is a region of three nodes, of any releases, on one database. Two nodes own each cart, and the third
+// mixedRegion is a region of three nodes, of any releases that can run together, on one database. Two nodes own each cart, and the third
 // forwards its requests.
 type mixedRegion struct{ *harness.Cluster }
 
@@ -67,6 +61,19 @@ func (r mixedRegion) install(i int, program string) {
 	r.AwaitLinked()
 }
 
+// stopAndStart stops all nodes, and then starts them with the given binary.
+func (r mixedRegion) stopAndStart(program string) {
+	r.T.Helper()
+	for i := range r.Nodes {
+		r.stop(i)
+	}
+
+	for i := range r.Nodes {
+		r.Set(i, r.LaunchProgram(program, r.Node(i).Gossip))
+	}
+	r.AwaitLinked()
+}
+
 // awaitOutdated waits until every other node's status lists exactly the given nodes as outdated.
 func (r mixedRegion) awaitOutdated(outdated ...int) {
 	r.T.Helper()
@@ -89,39 +96,20 @@ func (r mixedRegion) awaitOutdated(outdated ...int) {
 	}
 }
 
-// customerSupport says when login and checkout must work during an upgrade.
-type customerSupport int
-
-const (
-	afterUpgrade customerSupport = iota + 1 // once no old node is left
-	throughout                              // on old and new nodes, at every step
-)
-
 type rollingUpgrade struct {
-	name            string
-	from, to        func(testing.TB) string
-	sameWire        bool // both speak the same protocol version, so no node is outdated
-	customers       customerSupport
-	route, encoding bool // try the future release's new route and new encoding
+	name     string
+	from, to func(testing.TB) string
+	sameWire bool // both speak the same protocol version, so no node is outdated
+	future   bool // try the future release's new route and new encoding, instead of logins and purchases
 }
 
-// rollingUpgrades returns the upgrades from each release to this build, and from all of them to a future release.
 func rollingUpgrades() []rollingUpgrade {
-	first := released.First
-	all := []rollingUpgrade{
-		{name: first.Name() + " to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
-		// Version 0.1.0 overwrites a row that it cannot decode, so this case omits the new encoding.
-		{name: first.Name() + " to future", from: first.Program, to: futureProgram, route: true},
-		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
+	latest := released.Latest()
+	return []rollingUpgrade{
+		{name: latest.Name() + " to current", from: latest.Program, to: currentProgram, sameWire: latest.MaxWire == replication.MaxWire},
+		{name: latest.Name() + " to future", from: latest.Program, to: futureProgram, future: true},
+		{name: "current to future", from: currentProgram, to: futureProgram, future: true},
 	}
-	for _, r := range released.Since(released.Second) {
-		sameWire := r.MaxWire == replication.MaxWire
-		all = append(all,
-			rollingUpgrade{name: r.Name() + " to current", from: r.Program, to: currentProgram, sameWire: sameWire, customers: throughout},
-			rollingUpgrade{name: r.Name() + " to future", from: r.Program, to: futureProgram, route: true, encoding: true},
-		)
-	}
-	return all
 }
 
 // TestUpgradeRolling upgrades three nodes one by one, then rolls one back and upgrades it again, while shoppers keep
@@ -132,42 +120,30 @@ func TestUpgradeRolling(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			from, to := test.from(t), test.to(t)
-			customerKey := []string{"--customer-key-file", harness.NewKey(t)}
-			var common []string
-			if test.customers == throughout {
-				common = customerKey
-			}
-			r := newMixedRegion(t, pgtest.New(t), from, common...)
+			r := newMixedRegion(t, pgtest.New(t), from, "--customer-key-file", harness.NewKey(t))
 			s := harness.SendShoppers(t, r.Cluster)
-			var futureCarts, encoded, rejected []string
-			if test.route {
-				futureCarts = r.createCarts()
-			}
 			newcomer := r.newcomer()
-			args := map[string][]string{from: r.Args, to: r.Args}
-			switch test.customers {
-			case afterUpgrade:
-				args[to] = slices.Concat(customerKey, r.Args)
-			case throughout:
-				newcomer.try(nil) // the old release creates the customer's cart and the first sales
+			var futureCarts, encoded, rejected []string
+			if test.future {
+				futureCarts = r.createCarts()
+			} else {
+				newcomer.buyEverywhere() // the old release creates the customer's cart and the first sales
 			}
+
 			step := func(i int, program string, outdated ...int) {
 				t.Helper()
 				if test.sameWire {
 					outdated = nil
 				}
-				r.Args = args[program]
 				r.install(i, program)
 				r.awaitOutdated(outdated...)
-				r.callFutureRoute(futureCarts, outdated)
-				switch test.customers {
-				case afterUpgrade:
-					newcomer.try(outdated)
-				case throughout:
-					newcomer.try(nil)
+				if test.future {
+					r.callFutureRoute(futureCarts, outdated)
+				} else {
+					newcomer.buyEverywhere()
 				}
 				s.Served()
-				if !test.encoding {
+				if !test.future {
 					r.wantNoRejectedPayloads()
 				}
 			}
@@ -177,7 +153,7 @@ func TestUpgradeRolling(t *testing.T) {
 			step(2, to)
 			step(0, from, 0)
 			r.wantRegister(futureCarts, variant.FutureValue)
-			if test.encoding {
+			if test.future {
 				encoded, rejected = r.writeToNewerRows()
 			}
 			step(0, to)
@@ -186,6 +162,35 @@ func TestUpgradeRolling(t *testing.T) {
 			r.wantSaved(to, slices.Concat(s.Carts(), futureCarts, encoded))
 		})
 	}
+}
+
+// TestUpgradeAfterStop upgrades a region from each release with a stop of all nodes, while shoppers keep writing.
+func TestUpgradeAfterStop(t *testing.T) {
+	forReleasesSince(t, released.First, func(t *testing.T, release released.Release) {
+		customerKey := []string{"--customer-key-file", harness.NewKey(t)}
+		hasCustomers := release != released.First
+		var args []string
+		if hasCustomers {
+			args = customerKey
+		}
+
+		r := newMixedRegion(t, pgtest.New(t), release.Program(t), args...)
+		s := harness.SendShoppers(t, r.Cluster)
+		newcomer := r.newcomer()
+		if hasCustomers {
+			newcomer.buyEverywhere()
+		}
+
+		r.Args = slices.Concat(regionArgs, customerKey)
+		r.stopAndStart(currentProgram(t))
+		r.awaitOutdated()
+		newcomer.buyEverywhere()
+		s.Served()
+
+		s.StopAndAudit()
+		r.wantNoRejectedPayloads()
+		r.wantSaved(currentProgram(t), s.Carts())
+	})
 }
 
 // wantNoRejectedPayloads fails the test if any node has rejected a payload from a peer.

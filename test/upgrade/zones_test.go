@@ -13,16 +13,12 @@ import (
 
 // TestUpgradeRollingSixNodes upgrades a region in three zones while shoppers keep writing. Half of their requests
 // are forwarded, between all combinations of releases.
-func TestUpgradeRollingSixNodes(t *testing.T) { forReleasesSince(t, released.Fourth, testSixNodes) }
+func TestUpgradeRollingSixNodes(t *testing.T) { forLatestRelease(t, testSixNodes) }
 
 func testSixNodes(t *testing.T, release released.Release) {
 	const size = 6
 	argsOf := func(node int) []string {
-		args := []string{"--zone", "zone-" + strconv.Itoa(node%3), "--drain-time", "200ms"}
-		if release != released.Fourth {
-			args = append(args, "--durability", "zones=2")
-		}
-		return args
+		return []string{"--zone", "zone-" + strconv.Itoa(node%3), "--drain-time", "200ms", "--durability", "zones=2"}
 	}
 	r := mixedRegion{harness.NewCluster(t, 0, pgtest.Start(t).URL)}
 	for i := range size {
