@@ -135,7 +135,7 @@ test('tabs of this and the previous release share one cart and one queue', async
   const { open } = await profile(t);
   const tabs = [await open({ module: '/released.js' }), await open()];
   await Promise.all(tabs.map((tab) => tab.evaluate(async () => {
-    for (let i = 0; i < 5; i++) await Promise.all([cart.add({ sku: 'MUG', quantity: 2 }, { preview: { title: 'Mug' } }), cart.applyCode?.(`C${i}`), cart.decrement({ sku: 'MUG' })]);
+    for (let i = 0; i < 5; i++) await Promise.all([cart.add({ sku: 'MUG', quantity: 2 }, { preview: { title: 'Mug' } }), cart.applyCode(`C${i}`), cart.decrement({ sku: 'MUG' })]);
   })));
   for (const tab of tabs) await until(() => tab.evaluate(() => cart.current.total_quantity === 10 && cart.current.discount_codes.length === 5));
   assert.deepEqual(await cartd.readQuantities(await keyOf(tabs[0])), { MUG: 10 });

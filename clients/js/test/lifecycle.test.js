@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { quantities, startProxy, until } from './harness.js';
-import * as released from './released/93647b8.js';
+import * as earliest from './released/93647b8.js';
+import * as released from './released/de443c6.js';
 import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
 const core = await installed('cartd-client');
@@ -181,15 +182,17 @@ test("a customer cart that was opened by its key stays if cartd's id is not the 
   }
 });
 
-test('the queue that the previous release stored is sent', async (t) => {
-  const options = browser();
-  await leaveQueue(t, options, (cart) => [cart.add({ ...mug, quantity: 3 }), cart.decrement(mug), cart.add(tee), cart.remove(tee)], released);
-  const cart = await open(t, { ...options, lazy: true });
-  await cart.refresh();
-  assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 2 });
-});
+for (const [name, release] of [['0.2.0', earliest], ['the previous release', released]]) {
+  test(`the queue that ${name} stored is sent`, async (t) => {
+    const options = browser();
+    await leaveQueue(t, options, (cart) => [cart.add({ ...mug, quantity: 3 }), cart.decrement(mug), cart.add(tee), cart.remove(tee)], release);
+    const cart = await open(t, { ...options, lazy: true });
+    await cart.refresh();
+    assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 2 });
+  });
+}
 
-test('a tab of the previous release sends new commands, and leaves edits to a new tab', async (t) => {
+test('a tab of the previous release sends the commands and edits of a new tab', async (t) => {
   const options = browser();
   await leaveQueue(t, options, (cart) => [cart.add(mug, { preview: { title: 'Mug' } }), cart.applyCode('SPRING')]);
   const old = await open(t, options, released);
@@ -204,10 +207,10 @@ test('an edit does not reach the next shopper if a tab of the previous release l
   const options = browser();
   await leaveQueue(t, { ...options, credentials: () => customer('dee') }, (cart) => cart.update({ email: 'dee@shop.example' }));
   const old = await open(t, { ...options, credentials: () => undefined }, released);
+  await until(() => old.refused.length);
   old.close();
   const cart = await open(t, { ...options, credentials: () => undefined });
   assert.ok(!cart.current.email);
   await cart.refresh();
-  await until(() => cart.refused.length); // the client reports leftover commands from a timer, which a response can overtake
-  assert.deepEqual([cart.key, cart.current.email, cart.refused], [old.key, null, ['cart-replaced']]);
+  assert.deepEqual([cart.key, cart.current.email, old.refused], [old.key, null, ['cart-replaced']]);
 });

@@ -26,7 +26,6 @@ const singleUseCode = 'ONCE';
 class Run {
   #scenario;
   #node;
-  #latestAttemptOnly;
   #bank = new Bank();
   #carts;
   /** The ids of the checkouts, by name. @type {Record<string, string>} */
@@ -43,12 +42,10 @@ class Run {
   /**
    * @param {Entry} scenario
    * @param {Cartd} node
-   * @param {boolean} latestAttemptOnly responds as release 0.3.0 does: without `refund`, and with the latest attempt even if another one paid
    */
-  constructor(scenario, node, latestAttemptOnly) {
+  constructor(scenario, node) {
     this.#scenario = scenario;
     this.#node = node;
-    this.#latestAttemptOnly = latestAttemptOnly;
     this.#carts = sdk.createCartHandler({
       url: node.url,
       apiKey,
@@ -192,12 +189,6 @@ class Run {
     for (const attempt of [body, body.payment, ...(body.other_payments ?? [])]) {
       if (!body.type && this.#managed.has(`${id} ${attempt?.attempt}`)) attempt.managed = true;
     }
-    if (this.#latestAttemptOnly) delete body.refund;
-    if (this.#latestAttemptOnly && body.other_payments) {
-      const last = body.other_payments.at(-1);
-      if (last.attempt > body.payment.attempt) body.payment = last;
-      delete body.other_payments;
-    }
     return Response.json(body, { status: response.status });
   }
 
@@ -230,10 +221,7 @@ function summarize(/** @type {Record<string, any>} */ result) {
 
 /** Declares the tests for some scenarios. */
 function declare(/** @type {Entry[]} */ some, /** @type {Cartd} */ node) {
-  for (const scenario of some) {
-    test(scenario.name, () => new Run(scenario, node, false).run());
-    test(`${scenario.name} (0.3.0)`, () => new Run(scenario, node, true).run());
-  }
+  for (const scenario of some) test(scenario.name, () => new Run(scenario, node).run());
 }
 
 const expires = (/** @type {Entry} */ scenario) => scenario.steps.some((step) => step.do === 'expire');

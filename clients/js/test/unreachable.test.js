@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { quantities, until } from './harness.js';
-import * as released from './released/93647b8.js';
+import * as released from './released/de443c6.js';
 import { startShop } from './server-harness.js';
 import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
@@ -246,7 +246,7 @@ test('the store has the deadline', async (t) => {
   assert.ok(store.get().unreachableUntil > Date.now());
 });
 
-test('an older release sends the queue of a wait, whose deadline then no longer applies', async (t) => {
+test('the previous release sends the queue of a wait, whose deadline then no longer applies', async (t) => {
   const advance = stopClock(t);
   const { cart, id, region, options } = await cutOff(t);
   cart.add(mug);

@@ -132,6 +132,4 @@ def complete(payment: Payment) -> Json | None:
         checkout = cartd.call("GET", path)
         if checkout["payment"]["state"] == "completed" and checkout["payment"]["attempt"] == payment.attempt:
             return checkout  # It has another order number.
-        if "refund" not in error.problem and error.problem["status"] == 409:  # The node is older than 0.5.0.
-            return None
         raise

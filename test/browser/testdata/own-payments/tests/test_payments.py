@@ -127,14 +127,6 @@ def call(step: Json, checkout_id: str) -> str:
         return "error"
 
 
-def without_refund(send: Any, *arguments: Any) -> Any:
-    try:
-        return send(*arguments)
-    except Rejected as error:
-        error.problem.pop("refund", None)
-        raise
-
-
 def setUpModule() -> None:
     database.create_tables()
 
@@ -149,12 +141,6 @@ class Scenarios(unittest.TestCase):
             url = os.environ["EXPIRING_URL"] if expires else cartd.URL
             with self.subTest(scenario["name"]), patch("cartd.URL", url):
                 self.play(scenario)
-            if not expires:
-                with (
-                    self.subTest(f"{scenario['name']} (0.4.0)"),
-                    patch("cartd.call", partial(without_refund, cartd.call)),
-                ):
-                    self.play(scenario)
 
     def play(self, scenario: Json) -> None:
         query("DELETE FROM payments")
