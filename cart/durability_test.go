@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/flush"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -237,6 +238,43 @@ func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 		c.want("A=1")
 		checkMemory(t, c.s)
 	})
+}
+
+// A restarted node without enough peers lets other regions hold the carts of its local store, as it does for writes.
+func TestOtherRegionsConfirmALocalStore(t *testing.T) {
+	for name, reachableAtLoad := range map[string]bool{"at the load": true, "later": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db, peers := newFakeStore(), newFakeReplicator()
+				x := newPeerCart(t, time.Now(), 1)
+				db.put(x.id, x.states[1])
+				peers.setPeers(0)
+				if reachableAtLoad {
+					peers.setRemoteNodes(1)
+				}
+				c := x.client(t, start(t, Options{Store: db, Replicator: peers}))
+
+				_, err := c.s.Read(t.Context(), c.id, c.access(), nil)
+				wantReason(t, err, rules.Unavailable)
+				if !reachableAtLoad {
+					peers.setRemoteNodes(1)
+					testutil.Sleep(flush.ResendAfter + time.Second)
+				}
+				if n := len(peers.takeRemoteSends()); n != 1 {
+					t.Fatalf("the other regions were asked %d times, want once", n)
+				}
+
+				// That request gets no receipt.
+				testutil.Sleep(flush.ResendAfter + time.Second)
+				again := peers.takeRemoteSends()
+				if len(again) != 1 || again[0].durable {
+					t.Fatalf("got the requests %+v, want one to hold the cart", again)
+				}
+				again[0].held(7)
+				c.want("A=1")
+			})
+		})
+	}
 }
 
 // A store that began empty has no failed writes of an earlier process. Its safe changes stay visible, even if a peer dies

@@ -111,14 +111,14 @@ type sequence struct {
 	outbound        *crdt.Delta // durable changes that have not been sent to remote regions yet
 	overtaken       bool        // durable includes safe changes that follow a pending one; see overtakeLocked
 	display         display
-	zones           *zoneCopies // nil until a write needs two zones
+	zones           *zoneCopies // nil until a write waits for another zone
 }
 
 // Change is one step in a cart's sequence, with its progress toward durability. The cart's lock guards it.
 type Change struct {
 	resident *Cart
 	state    *crdt.State   // the state after the change; nil if the next change supersedes it
-	delta    *crdt.Delta   // nil if the change is the cart's whole state
+	delta    *crdt.Delta   // nil if the change is a concealed state
 	events   extent        // the extent of its delta
 	serial   uint64        // identifies a pending change among all of the Table's; a later change has a greater one
 	size     int64         // its share of memory.abandoned
@@ -203,6 +203,17 @@ func (r *Cart) concealLocked() {
 	r.pushLocked(c)
 	r.table.queue.Watch(c)
 	r.resendLocked()
+
+	if c.needsRegionsToRevealLocked() {
+		c.askRegionsLocked()
+	}
+}
+
+// needsRegionsToRevealLocked reports whether c is a concealed state that this region has too few nodes to make safe. Nodes of
+// remote regions then count as its holders, as they do for a write.
+func (c *Change) needsRegionsToRevealLocked() bool {
+	concealed := c.delta == nil && !c.safe
+	return concealed && !c.resident.table.Peers.QuorumReachable()
 }
 
 // addHolderLocked counts a holder of c, and marks c as safe if that completes a write quorum.

@@ -267,7 +267,8 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 }
 
 // resendIfPending reports whether c is still pending. If c is the cart's oldest pending change, it also resends the
-// whole cart to its owners. For failed local writes it tries the non-owners too and, if necessary, the remote regions.
+// whole cart to its owners. For failed local writes it tries the non-owners too. For those and for a concealed state, it asks
+// the remote regions if necessary.
 func (c *Change) resendIfPending() bool {
 	r := c.resident
 	t := r.table
@@ -293,7 +294,8 @@ func (c *Change) resendIfPending() bool {
 	rejectsWrites := failed >= t.memory.maxFailedWrites(essential) || t.memory.used.Load() > t.memory.budget
 	urgent := rejectsWrites || c.retried || !t.Peers.QuorumReachable()
 	c.retried = false
-	if needsHolder && urgent {
+	writesNeedRegions := needsHolder && urgent
+	if writesNeedRegions || c.needsRegionsToRevealLocked() {
 		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()
 	}
