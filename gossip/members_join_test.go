@@ -111,6 +111,10 @@ func TestSilentSeeds(t *testing.T) {
 					testutil.Sleep(100 * time.Millisecond)
 				}
 				expect(t, "concurrent joins of one address", network.duplicates.Load(), 0)
+
+				complete := make(chan bool)
+				n.Core().FetchFromHolders(cartID(1), func(_ [][]byte, all bool) { complete <- all })
+				expect(t, "a fetch is complete", <-complete, !test.silent)
 			})
 		})
 	}

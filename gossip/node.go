@@ -264,9 +264,13 @@ func (n *Node) tick(ctx context.Context) {
 		for _, m := range n.core.ChangedMembers() {
 			n.members.setPeerState(m.Name, m.State)
 		}
+
 		pause = tickAlone
-		if n.links.count() > 0 {
+		switch {
+		case n.links.count() > 0:
 			pause = tickLinked
+		case n.HasSilentSeed():
+			n.core.NoteSilentSeed()
 		}
 	}
 }

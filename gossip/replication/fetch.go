@@ -140,7 +140,7 @@ func (c *Core) awaitFetchLocked(f *fetch) {
 func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 	now := c.o.Now()
 	f.deadline = now.Add(fetchWait)
-	if len(c.peers) == 0 && now.Before(c.discoversUntil) { // undiscovered peers may have the cart, and not have saved it
+	if c.missesPeersLocked(now) {
 		f.result.Silent++
 	}
 
@@ -162,6 +162,35 @@ func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 		case p.member:
 			f.result.Silent++
 		}
+	}
+}
+
+// missesPeersLocked reports whether this node knows no peer, although undiscovered ones may have carts that its store lacks.
+func (c *Core) missesPeersLocked(now time.Time) bool {
+	expectsPeers := !c.discoversUntil.IsZero()
+	if !expectsPeers || len(c.peers) > 0 {
+		return false
+	}
+
+	// A local store gets its carts only from other nodes. A node that knows none accepts no writes either, so it is not a
+	// working region of one node.
+	isolated := c.o.LocalStore && len(c.regions) == 0
+	return isolated || now.Before(c.discoversUntil)
+}
+
+// maxDiscovery limits how long after its start a node takes a silent address for a peer. The machine may be gone for good, and
+// a shopper whose cart has expired can start a new one only after a 404.
+const maxDiscovery = time.Minute
+
+// NoteSilentSeed reports that an address at which this node expects a peer neither accepts nor refuses connections. A peer may be
+// running there, so fetches without any peer to ask stay incomplete. Repeat the call at each tick while the silence lasts.
+func (c *Core) NoteSilentSeed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	now := c.o.Now()
+	if now.Sub(c.began) < maxDiscovery {
+		c.discoversUntil = now.Add(discoveryTimeout)
 	}
 }
 

@@ -66,3 +66,46 @@ func TestFetchBeforeDiscovery(t *testing.T) {
 		expect(t, "complete at once, and after the discovery", complete, []bool{!expectsOthers, true})
 	}
 }
+
+// fetchIsComplete reports whether a fetch at a rules out a cart that no node has.
+func fetchIsComplete(s *testCluster, a *testNode) (complete bool) {
+	a.FetchFromHolders(cartID(1), func(_ [][]byte, all bool) { complete = all })
+	s.run(fetchWaitRemote)
+	return complete
+}
+
+func TestFetchWhileASeedIsSilent(t *testing.T) {
+	s := newTestCluster(t, 1)
+	a := s.nodes[0]
+	const expectsOthers = true
+	a.SetSelf(a.o.Self, expectsOthers)
+	silentFor := func(d time.Duration) {
+		for range d / time.Second {
+			s.run(time.Second)
+			a.NoteSilentSeed()
+		}
+	}
+
+	silentFor(maxDiscovery / 2)
+	expect(t, "complete while the seed is silent", fetchIsComplete(s, a), false)
+
+	s.run(discoveryTimeout)
+	expect(t, "complete once the seed refuses", fetchIsComplete(s, a), true)
+
+	silentFor(maxDiscovery / 2)
+	expect(t, "complete if the seed stays silent", fetchIsComplete(s, a), true)
+}
+
+func TestFetchOnALocalStoreNeedsAPeer(t *testing.T) {
+	for _, expectsOthers := range []bool{false, true} {
+		s := newTestCluster(t, 1, func(o *CoreOptions) { o.LocalStore = true })
+		a := s.nodes[0]
+		a.SetSelf(a.o.Self, expectsOthers)
+		s.run(2 * maxDiscovery)
+		expect(t, "complete without a peer", fetchIsComplete(s, a), !expectsOthers)
+
+		s.add(memberOf(2))
+		s.connect()
+		expect(t, "complete with a peer", fetchIsComplete(s, a), true)
+	}
+}
