@@ -22,6 +22,8 @@ func (emptyHolders) FetchFromHolders(_ [16]byte, answer func([][]byte, bool)) { 
 
 func (emptyHolders) RegionsBehind() []string { return nil }
 
+func (emptyHolders) PrefersOtherZone() bool { return false }
+
 func (p emptyHolders) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
 	p.Fetch(id, false, func(payloads [][]byte, _ bool) { done(lookup.Result{Payloads: payloads}) })
 }

@@ -3,23 +3,30 @@ package cart
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"cartd/cart/internal/flush"
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // Start ids of peers.
 const sameZone, otherZone = 1, 2
 
-// zonedPeers has a peer in another zone.
+// zonedPeers has a peer in another zone, unless lost is set.
 type zonedPeers struct {
 	*fakeReplicator
 	source.Topology // for the methods that these tests do not reach
+
+	prefers bool // the result of PrefersOtherZone
+	lost    bool
 }
 
 func (z zonedPeers) HoldsInOtherZone(holder uint64) bool { return holder == otherZone }
-func (z zonedPeers) ReachesOtherZone() bool              { return true }
+func (z zonedPeers) ReachesOtherZone() bool              { return !z.lost }
+func (z zonedPeers) PrefersOtherZone() bool              { return z.prefers }
 func (z zonedPeers) SendToOtherZone(id [16]byte, state []byte, held func(uint64)) {
 	z.Spread(id, state, held)
 }
@@ -149,4 +156,103 @@ func TestCartStaysUntilAnotherZoneHoldsTheWrite(t *testing.T) {
 		}
 		wantResponse(t, add, "A=3")
 	})
+}
+
+// preferZonesFor mirrors package resident.
+const preferZonesFor = flush.HedgeAfter + flush.SpreadAfter
+
+// withPreferredZone runs test on a saved cart, at a node on a shared database that prefers another zone.
+func withPreferredZone(t *testing.T, lost bool, test func(*testing.T, *client, *fakeStore, zonedPeers)) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), zonedPeers{fakeReplicator: newFakeReplicator(), prefers: true, lost: lost}
+		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers}))
+		test(t, c, db, peers)
+	})
+}
+
+// Values of zonedPeers.lost.
+const zoneLinked, zoneLost = false, true
+
+func TestDefaultWriteWaitsForAnotherZone(t *testing.T) {
+	withPreferredZone(t, zoneLinked, func(t *testing.T, c *client, _ *fakeStore, peers zonedPeers) {
+		write := c.begin("key", addN("A", 1))
+		peers.acknowledgeLast(sameZone)
+		retry := c.begin("key", addN("A", 1))
+		wantPending(t, write)
+		wantPending(t, retry)
+
+		peers.acknowledgeLast(otherZone)
+		wantResponse(t, write, "A=1")
+		wantResponse(t, retry, "A=1")
+		if n := len(peers.spreads()); n > 0 {
+			t.Errorf("the whole cart was sent %d times", n)
+		}
+	})
+}
+
+func TestDefaultWriteCommitsInPlaceOfAnotherZone(t *testing.T) {
+	for name, test := range map[string]struct {
+		lost  bool
+		delay time.Duration
+	}{
+		"the zone is slow": {zoneLinked, flush.HedgeAfter},
+		"the zone is lost": {zoneLost, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPreferredZone(t, test.lost, func(t *testing.T, c *client, _ *fakeStore, peers zonedPeers) {
+				write := c.begin("", addN("A", 1))
+				peers.acknowledgeLast(sameZone)
+				testutil.Sleep(test.delay)
+
+				if result := wantResponse(t, write, "A=1"); !result.Reached.Database {
+					t.Errorf("got %v, want a commit", result.Reached)
+				}
+				if n := len(peers.spreads()); n > 0 {
+					t.Errorf("the whole cart was sent %d times, although the database works", n)
+				}
+			})
+		})
+	}
+}
+
+// The limit includes the wait for the write quorum, so that slow writes do not become slower.
+func TestDefaultWriteGivesUpOnOtherZones(t *testing.T) {
+	for _, quorumAfter := range []time.Duration{0, preferZonesFor - 10*time.Millisecond} {
+		withPreferredZone(t, zoneLinked, func(t *testing.T, c *client, db *fakeStore, peers zonedPeers) {
+			_, release := db.blockCommits()
+			defer release()
+
+			write := c.begin("", addN("A", 1))
+			testutil.Sleep(quorumAfter)
+			peers.acknowledgeLast(sameZone)
+			testutil.Sleep(preferZonesFor - quorumAfter - time.Millisecond)
+			wantPending(t, write)
+
+			testutil.Sleep(time.Millisecond)
+			wantResponse(t, write, "A=1")
+		})
+	}
+}
+
+func TestDefaultWriteOnLocalStores(t *testing.T) {
+	for name, lost := range map[string]bool{"the zone is slow": zoneLinked, "the zone is lost": zoneLost} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				peers := zonedPeers{fakeReplicator: newFakeReplicator(), prefers: true, lost: lost}
+				s := start(t, Options{Store: newFakeStore(), Replicator: peers})
+				synctest.Wait() // for the first scan of the store
+				x := newPeerCart(t, time.Now(), 0)
+				deliver(t, s, x.id, payload(x.deltas[0]))
+
+				write := x.client(t, s).begin("", addN("A", 1))
+				peers.acknowledgeLast(sameZone)
+				if !lost {
+					testutil.Sleep(flush.HedgeAfter)
+					wantPending(t, write)
+					peers.spreads()[1].held(otherZone) // the first brought the predecessors to the slow peer
+				}
+				wantResponse(t, write, "A=1")
+			})
+		})
+	}
 }

@@ -81,7 +81,8 @@ type Core struct {
 	allLog        bool // this node itself knows of no node without a change log
 	logUnreadable bool // see SetLogReadable
 
-	zoneLosses map[string]time.Time // when the last link to each other zone went down
+	zoneLosses       map[string]time.Time // when the last link to each other zone went down
+	prefersOtherZone atomic.Bool          // see PrefersOtherZone; written with the mutex held
 
 	state     MemberState       // see SetState; 0 before the first call
 	announced map[string]string // this process's announcements, by topic
@@ -131,8 +132,8 @@ func NewCore(o CoreOptions) *Core {
 // other method.
 //
 // others reports whether other members are expected. If so, the first call to Carts.Keep is delayed until a peer is
-// linked or 2 s have passed, because a node that knows no peers would own all slots. For as long, a fetch without
-// any peer to ask is incomplete.
+// linked or 2 s have passed, because a node that knows no peers would own all slots. For at least as long, a fetch
+// without any peer to ask is incomplete.
 func (c *Core) SetSelf(self Member, others bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,6 +170,7 @@ func (c *Core) Tick() (stale []uint64) {
 	if at := c.handover.notifyAt; !at.IsZero() && !now.Before(at) {
 		c.notifyCartsLocked()
 	}
+	c.reviewZonesLocked(now)
 	c.usesLogLocked()
 	c.advertiseLocked(now)
 	c.reviewClaimLocked(now)

@@ -286,6 +286,7 @@ func (c *Core) updatePlacementLocked() {
 	}
 	c.setOwnedLocked(own)
 	c.claimLocked(c.neededClaimLocked())
+	c.reviewZonesLocked(c.o.Now())
 	c.advertiseAt = c.o.Now()
 }
 

@@ -30,6 +30,43 @@ func (c *Core) ReachesOtherZone() bool {
 	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.available() && c.inOtherZone(p) })
 }
 
+// lostZoneCountsFor is how long a zone that was lost without draining still counts for [Core.PrefersOtherZone]. Each write waits
+// for a commit meanwhile, which must end if the zone is gone for good.
+const lostZoneCountsFor = time.Hour
+
+// PrefersOtherZone reports whether a write should wait for a copy outside this node's zone. That is so if the region has another
+// zone or has recently lost one, and a peer may be in this node's zone. Without such a peer, every write quorum spans two zones
+// anyway. It takes no lock.
+func (c *Core) PrefersOtherZone() bool { return c.prefersOtherZone.Load() }
+
+// reviewZonesLocked updates the result of [Core.PrefersOtherZone].
+func (c *Core) reviewZonesLocked(now time.Time) {
+	if c.o.Self.Zone == "" {
+		return
+	}
+
+	mayShareZone := slices.ContainsFunc(c.peers, func(p *peer) bool { return !c.inOtherZone(p) })
+	c.prefersOtherZone.Store(mayShareZone && c.hasOtherZoneLocked(now))
+}
+
+// hasOtherZoneLocked reports whether another zone has a node that is not leaving, or was lost within lostZoneCountsFor.
+func (c *Core) hasOtherZoneLocked(now time.Time) bool {
+	for _, p := range c.peers {
+		present := p.up || p.member
+		if present && !p.leaving() && c.inOtherZone(p) {
+			return true
+		}
+	}
+
+	// Older losses stay recorded, because LostZones needs them for as long as an outage lasts.
+	for _, lostAt := range c.zoneLosses {
+		if now.Sub(lostAt) < lostZoneCountsFor {
+			return true
+		}
+	}
+	return false
+}
+
 // SendToOtherZone sends a whole cart to one peer in another zone, if there is one. It prefers the cart's owners, but puts
 // peers with overdue acknowledgements last. held is called as for [Core.Replicate].
 func (c *Core) SendToOtherZone(id [16]byte, state []byte, held func(holder uint64)) {

@@ -56,3 +56,47 @@ func TestLostZones(t *testing.T) {
 	s.run(2 * forgetAfter)
 	expect(t, "lost zones", strings.Join(a.LostZones(since), " "), "b c")
 }
+
+func TestPrefersOtherZone(t *testing.T) {
+	for name, test := range map[string]struct {
+		zones []string // the first is that of the node under test
+		want  bool
+	}{
+		"no zones":                  {[]string{"", "", ""}, false},
+		"one zone":                  {[]string{"a", "a", "a"}, false},
+		"alone in its zone":         {[]string{"a", "b", "b"}, false},
+		"only this node has a zone": {[]string{"a", "", ""}, false},
+		"this node has no zone":     {[]string{"", "a", "b"}, false},
+		"a peer in its zone":        {[]string{"a", "a", "b"}, true},
+		"a peer without a zone":     {[]string{"a", "", "b"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expect(t, "PrefersOtherZone", inZones(t, test.zones...).node(1).PrefersOtherZone(), test.want)
+		})
+	}
+}
+
+func TestDrainedZoneIsNotPreferred(t *testing.T) {
+	s := inZones(t, "a", "a", "b")
+	s.setState(s.node(3), Draining)
+	s.run(time.Second)
+	expect(t, "while it drains", s.node(1).PrefersOtherZone(), false)
+
+	s.kill(s.node(3))
+	s.run(time.Second)
+	expect(t, "once it has stopped", s.node(1).PrefersOtherZone(), false)
+}
+
+func TestPreferenceForLostZoneExpires(t *testing.T) {
+	s := inZones(t, "a", "a", "b")
+	a := s.node(1)
+	since := a.o.Now()
+	s.kill(s.node(3))
+	s.run(2 * forgetAfter)
+	expect(t, "after its nodes are forgotten", a.PrefersOtherZone(), true)
+
+	s.now = s.now.Add(lostZoneCountsFor)
+	a.Tick()
+	expect(t, "after lostZoneCountsFor", a.PrefersOtherZone(), false)
+	expect(t, "lost zones, which readiness depends on", a.LostZones(since), []string{"b"})
+}

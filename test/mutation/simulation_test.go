@@ -88,6 +88,7 @@ var simulations = []simulation{
 	{"TestOutageWithLaggingStandby", "LOG=all", standbyBugs},
 	{"TestFailoverAfterSourceIsDestroyed", "LOG=all", destroyedSourceBugs},
 	{"TestZoneReturnsDuringOutage", tierSeeds, returningZoneBugs},
+	{"TestZoneIsCutOff", tierSeeds, cutOffZoneBugs},
 }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)

@@ -20,6 +20,16 @@ var returningZoneBugs = []bug{
 	},
 }
 
+// cutOffZoneBugs show if a zone that has lost the others acknowledges default writes.
+var cutOffZoneBugs = []bug{
+	{
+		"do not wait for a preferred zone", "cart",
+		"t.Clock.Elapsed() + int64(preferZonesFor)", "t.Clock.Elapsed()",
+		[]string{"zones"},
+		"",
+	},
+}
+
 // drainBugs lose carts when nodes with local stores stop.
 var drainBugs = []bug{
 	{

@@ -188,7 +188,8 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		steps[i].Command = c.cart()
 	}
 	var result cart.Result
-	losses, began := w.losses(), w.now
+	began := w.now
+	arrived := arrival{at: began, losses: w.losses(), prefersOtherZone: n.core.PrefersOtherZone()}
 	switch q.kind {
 	case toCreate:
 		w.freshID()
@@ -225,7 +226,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		w.trace("%s %s acknowledged: erased", n.name(), q.session)
 		s.erased = true
 		w.check.checkHeld(s, extent{erased: true}, "the request that "+n.name()+" acknowledged for "+s.label)
-		w.check.confirmed(n, q, extent{erased: true}, result.Reached, losses)
+		w.check.confirmed(n, q, extent{erased: true}, result.Reached, arrived)
 		return
 	}
 	w.trace("%s %s acknowledged: %v", n.name(), q.session, w.vector(a.state))
@@ -237,7 +238,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	}
 	a.context = n.contextOf(s, a.state)
 	w.check.checkResponse(n, q, a.state, a.replayed)
-	w.check.confirmed(n, q, q.written(a.state), result.Reached, losses)
+	w.check.confirmed(n, q, q.written(a.state), result.Reached, arrived)
 	if q.made.Seq == 0 {
 		return
 	}

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -45,17 +47,24 @@ func (q *request) written(state *rules.State) (e extent) {
 	return e
 }
 
-// confirmed checks a write that was acknowledged. losses is the value of world.losses when the request arrived.
-func (c *checker) confirmed(n *node, q *request, written extent, reached store.Reached, losses int) {
+// arrival describes the moment at which a request arrived at a node.
+type arrival struct {
+	at               time.Duration
+	losses           int // the value of world.losses
+	prefersOtherZone bool
+}
+
+// confirmed checks a write that was acknowledged.
+func (c *checker) confirmed(n *node, q *request, written extent, reached store.Reached, arrived arrival) {
 	w, s := c.world, q.subject
-	c.inTwoZones(n, q, written, losses)
+	c.inTwoZones(n, q, written, arrived)
 	if q.want.Regions() == 0 {
 		return
 	}
 	if reached.Regions < max(1, q.want.Regions()) {
 		w.fail("regions", "%s acknowledged %v for a write that asked for %v", n.name(), reached, q.want)
 	}
-	if reached.Regions < 2 || losses != w.losses() {
+	if reached.Regions < 2 || arrived.losses != w.losses() {
 		return
 	}
 	w.count["writes confirmed by regions"]++

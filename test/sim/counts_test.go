@@ -21,7 +21,7 @@ var requiredCounts = []string{
 	"partial partitions", "carts found across a cut", "denials", "standby reads", "lagging standby reads",
 	"crossings", "relayed", "crossings dropped", "repairs between regions", "held remotely",
 	"writes confirmed by regions", "failovers", "carts lost in failovers", "carts only retained", "rolling restarts",
-	"zones cut off", "writes in two zones", "drains with local stores", "replacements of all",
+	"zones cut off", "writes in two zones", "default writes in two zones", "drains with local stores", "replacements of all",
 	"commits out of order", "log gaps", "logs rewound", "deploys", "deploys finished", "silent writes",
 	"leaps", "wrong starts", "clocks set back", "clocks set ahead", "drifts", "purges",
 	"links", "frames", "lost", "duplicated", "reordered",

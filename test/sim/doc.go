@@ -87,7 +87,8 @@
 //   - purged: no store purges a cart that a session has seen, since no run lasts as long as a cart's lifetime.
 //   - came-back: commits that a database loses in a rollback or failover are saved again.
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
-//   - zones: a write acknowledged with zones=2, and its causal predecessors, are held outside its author's zone.
+//   - zones: a write acknowledged with zones=2, and its causal predecessors, are held outside its author's zone. So is a
+//     default write that prefers another zone, unless it was slow, or its author reaches neither such a zone nor the database.
 //   - recovery: a wiped region that can reach the others recovers their stored carts before any of its nodes is active.
 //     With a full index, a node waits only for the slots of which it is the first owner, and a read there must find the rest.
 //   - unsaved: a process that becomes active during a database outage holds the unsaved changes of its active peers.
@@ -115,6 +116,7 @@
 // The tests in copies_test.go inject one fault into a healthy system: a partial partition, the loss of one region's
 // database, the loss of a primary whose standby lags, or a failover after the source of a pulled cart was destroyed. New and
 // returning guests and customers then add and log in. Their carts are in no node's memory, and some have been erased.
+// TestZoneIsCutOff writes at the default level in a zone that loses the other zone, and then the database.
 // TestZoneReturnsDuringOutage writes with zones=2 before repair has brought the write's predecessors to the other zone.
 // TestOutageFillsMemory keeps writing long after unsaved carts have filled the nodes' budgets.
 //

@@ -135,6 +135,7 @@ func (r *Cart) AwaitDurable(ctx context.Context, want store.Durability) (store.R
 	}
 
 	target := r.latest
+	zones := t.zoneGoalFor(want)
 	needsStore := want.NeedsDatabase() || !t.Mode.Clustered()
 	stall := t.committer.Stalled()
 	if !needsStore { // peers may make it durable even while the store is stalled
@@ -153,7 +154,7 @@ func (r *Cart) AwaitDurable(ctx context.Context, want store.Durability) (store.R
 	}
 	rejected := func() bool { return r.rejected && needsStore }
 	r.awaitLocked(ctx, stall, func() bool { return durable() || rejected() })
-	if !durable() || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, target, want) {
+	if !durable() || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, target, zones) {
 		return store.Reached{}, false
 	}
 	regions, enough := t.awaitRegionsLocked(ctx, r, target, want)

@@ -184,6 +184,7 @@ func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (sto
 	r.waiting++
 	defer func() { r.waiting-- }()
 
+	zones := t.zoneGoalFor(want)
 	var stalled <-chan struct{} // with peers, the flusher gives up instead
 	if !t.Mode.Clustered() || want.NeedsDatabase() {
 		stalled = t.committer.Stalled()
@@ -193,7 +194,7 @@ func (r *Cart) Await(ctx context.Context, c *Change, want store.Durability) (sto
 	r.mu.Lock()
 
 	// Only c.durable proves success: c.done is also closed when the flusher gives up or the store rejects the cart.
-	if !c.durable || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, c.state, want) {
+	if !c.durable || !t.confirmAdmissionLocked(ctx, r) || !r.awaitZonesLocked(ctx, c.state, zones) {
 		return store.Reached{}, ErrNotDurable
 	}
 

@@ -9,6 +9,9 @@ type Topology interface {
 	HoldsInOtherZone(holder uint64) bool
 	// ReachesOtherZone reports whether any peer in another zone can hold a change.
 	ReachesOtherZone() bool
+	// PrefersOtherZone reports whether the region has several zones, and a write quorum could be within this node's. Every write
+	// calls it, so it must be cheap.
+	PrefersOtherZone() bool
 	// SendToOtherZone sends a whole state to one such peer. It calls held like Replicate.
 	SendToOtherZone(id [16]byte, state []byte, held func(holder uint64))
 	// Resend queues a cart for the peers that Replicate would choose and, if spread is set, for those that Spread would. The
@@ -33,6 +36,7 @@ type noTopology struct{ replicator Replicator }
 
 func (noTopology) HoldsInOtherZone(uint64) bool                      { return false }
 func (noTopology) ReachesOtherZone() bool                            { return false }
+func (noTopology) PrefersOtherZone() bool                            { return false }
 func (noTopology) SendToOtherZone([16]byte, []byte, func(uint64))    {}
 func (noTopology) Resend([16]byte, bool) bool                        { return false }
 func (noTopology) NeedsHandover() bool                               { return false }
