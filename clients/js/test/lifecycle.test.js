@@ -212,5 +212,5 @@ test('an edit does not reach the next shopper if a tab of the previous release l
   const cart = await open(t, { ...options, credentials: () => undefined });
   assert.ok(!cart.current.email);
   await cart.refresh();
-  assert.deepEqual([cart.key, cart.current.email, old.refused], [old.key, null, ['cart-replaced']]);
+  assert.deepEqual([cart.key, cart.current.email, old.refused], [old.key, null, ['cart-not-found']]);
 });
