@@ -39,6 +39,8 @@ type knownItem struct {
 	asked     bool // the item is wanted, or was fetched with or without success
 	confirmed bool // the listing comes from this request's fetch
 	limitOnly bool // only the sales limit is needed; see limitLookups
+
+	limitHidden bool // see [LimitResult.Hidden]
 }
 
 func (p *pricing) newLookups() *lookups {

@@ -19,6 +19,9 @@ func (l *lookups) WasLimited(currency, key string) bool {
 	return listing.Quantities.SalesLimit != nil
 }
 
+// LimitHidden implements an optional interface of [rules.LiveListings].
+func (l *lookups) LimitHidden(key string) bool { return l.items[key].limitHidden }
+
 // Listing implements [rules.LiveListings].
 func (l limitLookups) Listing(currency, key string) (rules.Listing, bool) {
 	before, used := l.items[key]
@@ -30,11 +33,19 @@ func (l limitLookups) Listing(currency, key string) (rules.Listing, bool) {
 	return listing, known
 }
 
+// LimitResult is the result of a lookup for an item's sales limit.
+type LimitResult struct {
+	Listing *rules.Listing // nil if the lookup has failed
+	// Hidden means that the item may have a limit: no earlier result is cached, and the shop is down or busy. It is false if
+	// the shop fails only for this item, which is then not one of its products.
+	Hidden bool
+}
+
 // limitCatalog is an optional interface of [LiveCatalog].
 type limitCatalog interface {
-	// StartLimits begins to fetch items that fail independently. The caller must call wait once. Its result has a listing
-	// for each item, or nil if the lookup has failed.
-	StartLimits(ctx context.Context, currency string, items []rules.Item) (wait func() []*rules.Listing)
+	// StartLimits begins to fetch items that fail independently. The caller must call wait once. It returns a result
+	// for each item.
+	StartLimits(ctx context.Context, currency string, items []rules.Item) (wait func() []LimitResult)
 }
 
 // startLimits begins to fetch items for their sales limits. The returned function waits for the results and records them.
@@ -48,10 +59,14 @@ func (l *lookups) startLimits(ctx context.Context, keys []string) func() {
 	}
 	wait := catalog.StartLimits(ctx, l.currency, itemsOf(keys))
 	return func() {
-		for i, listing := range wait() {
-			if listing != nil {
-				l.recordFetched(keys[i], *listing)
+		for i, result := range wait() {
+			if result.Listing != nil {
+				l.recordFetched(keys[i], *result.Listing)
+				continue
 			}
+			item := l.items[keys[i]]
+			item.limitHidden = result.Hidden
+			l.record(keys[i], item)
 		}
 	}
 }

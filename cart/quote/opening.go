@@ -102,7 +102,7 @@ func (o *Opening) PriceWith(ctx context.Context, state *rules.State, offer *rule
 		return unavailable(nil)
 	}
 	priced := q // o.quote may reach the shopper, so it gets no holds
-	priced.Holds = allHolds(offer, &check, ownHolds)
+	priced.Holds = withFirstSpellings(allHolds(offer, &check, ownHolds), &check)
 	priced.UnknownLimits = check.UnknownLimits
 	return priced, response.PrivateMetadata, nil
 }

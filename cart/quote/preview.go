@@ -48,7 +48,7 @@ func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State) 
 	} else {
 		q = s.withoutShop(span, &view, messages)
 	}
-	q.Holds = allHolds(&view, &check, response.Holds)
+	q.Holds = withFirstSpellings(allHolds(&view, &check, response.Holds), &check)
 	q.UnknownLimits = check.UnknownLimits
 	return q, nil
 }

@@ -64,6 +64,8 @@ type product struct {
 	// salesLimit is valid if limited is true. An unanswered product has the limit of its expired listing, if any.
 	salesLimit int64
 	limited    bool
+
+	firstSpelling string // see [Listing.FirstSpelling]
 }
 
 // catalogText is an optional title or image. At most one of its fields is set.
@@ -110,13 +112,13 @@ func (c Catalogs) product(currency, key string) product {
 		l, known := c.Live.Listing(currency, key)
 		limit := orNone(l.Quantities.SalesLimit)
 		if !known {
-			return product{source: unanswered, salesLimit: limit, limited: limit >= 0}
+			return product{source: unanswered, salesLimit: limit, limited: limit >= 0, firstSpelling: l.FirstSpelling}
 		}
 		return product{
 			source: fromShop, forSale: l.ForSale, anyOptions: l.AnyOptions, price: l.UnitPrice,
 			title: catalogText{listed: l.Title}, image: catalogText{listed: l.ImageURL},
 			minimum: l.Quantities.Min, step: l.Quantities.Step, maximum: orNone(l.Quantities.Max),
-			salesLimit: limit, limited: limit >= 0,
+			salesLimit: limit, limited: limit >= 0, firstSpelling: l.FirstSpelling,
 		}
 	case c.File != nil:
 		sku, _ := splitKey(key)

@@ -26,14 +26,18 @@ type PriceCheck struct {
 
 	// SalesLimits has the lowest sales limit of each SKU that has one, by [CanonicalSKU].
 	SalesLimits map[string]int64
+	// FirstSpellings has the [Listing.FirstSpelling] of those SKUs in SalesLimits that have one.
+	FirstSpellings map[string]string
 	// LimitOnly has those SKUs in SalesLimits for which the catalog is no source of prices: all with
-	// [Catalogs.KeepPrices], and otherwise those that the products file does not sell in the cart's currency.
+	// [Catalogs.KeepPrices], and otherwise those that the products file does not sell in the cart's currency. It also has
+	// the SKUs of UnconfirmedLimits.
 	LimitOnly map[string]bool
 	// UnknownLimits has the canonical SKUs of the lines that need no price from the shop's endpoint, and for which it has
-	// not responded. It is set only if texts is false.
+	// not responded, unless they are among UnconfirmedLimits. It is set only if texts is false.
 	UnknownLimits []string
-	// UnconfirmedLimits has the lines for which SalesLimits has only the last known limit, because the shop's endpoint has
-	// not responded. It is set only with [Catalogs.KeepPrices], and if texts is false.
+	// UnconfirmedLimits has the lines that may have another limit than in SalesLimits, because the shop's endpoint has not
+	// responded. Either it is down and no listing is cached, or [Catalogs.KeepPrices] uses the last known limit. It is set
+	// only if texts is false.
 	UnconfirmedLimits []LineID
 }
 

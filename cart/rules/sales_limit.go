@@ -44,11 +44,14 @@ type limitListings interface {
 	ForLimits() LiveListings
 	// WasLimited reports whether the last known listing of an item has a sales limit. It causes no lookup.
 	WasLimited(currency, key string) bool
+	// LimitHidden reports whether an outage of the shop has left an item without any listing, so that it may have a limit.
+	LimitHidden(key string) bool
 }
 
 // checkLimitOnly records the sales limit of a line whose price does not come from the catalog. For display, it does not
 // ask the shop about a product that is not known to have a limit.
 func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDisplay bool) {
+	hidden := false
 	if c.isLive(key) {
 		live, ok := c.Live.(limitListings)
 		needed := !forDisplay || ok && live.WasLimited(currency, key)
@@ -57,6 +60,7 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 		}
 		if ok {
 			c.Live = live.ForLimits()
+			hidden = live.LimitHidden(key)
 		}
 	}
 	switch p := c.product(currency, key); {
@@ -68,6 +72,10 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 		check.UnconfirmedLimits = append(check.UnconfirmedLimits, lineIDOf(key))
 	case p.limited:
 		check.Unanswered = true
+	case hidden:
+		sku, _ := splitKey(key)
+		check.LimitOnly = with(check.LimitOnly, CanonicalSKU(sku), true)
+		check.UnconfirmedLimits = append(check.UnconfirmedLimits, lineIDOf(key))
 	default:
 		sku, _ := splitKey(key)
 		check.UnknownLimits = append(check.UnknownLimits, CanonicalSKU(sku))
@@ -82,12 +90,20 @@ func (c Catalogs) limitSales(check *PriceCheck, key string, of *product) {
 	sku, _ := splitKey(key)
 	sku = CanonicalSKU(sku)
 	check.SalesLimits = withLowest(check.SalesLimits, sku, of.salesLimit)
+	if of.firstSpelling != "" {
+		check.FirstSpellings = with(check.FirstSpellings, sku, of.firstSpelling)
+	}
 	unlisted := of.source == fromFile && !of.forSale
-	if !c.KeepPrices && !unlisted {
-		return
+	if c.KeepPrices || unlisted {
+		check.LimitOnly = with(check.LimitOnly, sku, true)
 	}
-	if check.LimitOnly == nil {
-		check.LimitOnly = make(map[string]bool)
+}
+
+// with sets a key of m, which may be nil, and returns the map.
+func with[V any](m map[string]V, key string, value V) map[string]V {
+	if m == nil {
+		m = make(map[string]V)
 	}
-	check.LimitOnly[sku] = true
+	m[key] = value
+	return m
 }

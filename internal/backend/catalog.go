@@ -20,12 +20,16 @@ import (
 //
 // An item is in at most one request at a time, so a late response never replaces a newer result.
 type Catalog struct {
-	endpoint *endpoint
-	cache    *cache
-	limits   limitReview
-	lost     lostLimits
+	endpoint  *endpoint
+	cache     *cache
+	limits    limitReview
+	lost      lostLimits
+	spellings spellings
 
 	hits, expired, misses atomic.Int64
+
+	responses  atomic.Int64 // usable ones
+	lastListed atomic.Pointer[listedItem]
 
 	running context.Context // of all requests; canceled by Close
 	stop    context.CancelFunc
@@ -264,18 +268,25 @@ func (c *Catalog) send(b batch) {
 		c.finish(c.repeatLimits(b), err)
 		return
 	}
+	c.responses.Add(1)
 	if response.warning != nil {
 		c.endpoint.warn(response.warning)
 	}
-	for _, warning := range c.limits.check(response.limited) {
-		c.endpoint.log.Warn("a sales limit from the catalog endpoint may not work as intended", "warning", warning)
-	}
+	c.warnOfLimits(c.limits.check(response.limited))
+
+	probing, cancel := context.WithTimeout(c.running, c.endpoint.opts.Timeout) // for all items together
+	defer cancel()
 	for i, l := range b.lookups {
-		if r := response.results[i]; r.err != nil {
+		r := response.results[i]
+		if r.err != nil {
 			l.err = r.err
-		} else {
-			l.listing = c.followLimit(l, r.listing)
-			c.cache.put(l.key, l.item, l.listing, sent.Add(response.ttl))
+			continue
+		}
+		l.listing = c.followLimit(l, r.listing)
+		l.listing.FirstSpelling = c.firstSpelling(probing, b.currency, l.item, l.listing)
+		c.cache.put(l.key, l.item, l.listing, sent.Add(response.ttl))
+		if l.listing.ForSale {
+			c.lastListed.Store(&listedItem{b.currency, l.item})
 		}
 	}
 	c.finish(b.lookups, nil)

@@ -32,7 +32,7 @@ func TestLimitOfAnOmittedItem(t *testing.T) {
 				{lost: true, warnings: 2},
 			} {
 				shop.use(respond(`{"items":[` + step.items + `]}`))
-				fetched := catalog.StartLimits(t.Context(), "EUR", []rules.Item{item("SHOE")})()[0]
+				fetched := catalog.StartLimits(t.Context(), "EUR", []rules.Item{item("SHOE")})()[0].Listing
 				testutil.Sleep(2 * defaultTTL)
 				expired, _ := catalog.Cached("EUR", item("SHOE"))
 				want := step.limit

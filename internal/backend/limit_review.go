@@ -2,7 +2,6 @@ package backend
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 )
 
@@ -12,13 +11,12 @@ type limitedItem struct {
 	hasOptions bool
 }
 
-// maxReviewed bounds the SKUs that a limitReview remembers. It starts afresh when it is full.
+// maxReviewed bounds the SKUs for which the client remembers a spelling or a lost limit.
 const maxReviewed = 10_000
 
 // limitReview finds sales limits that are valid, but probably do not do what the shop expects.
 type limitReview struct {
-	mu        sync.Mutex
-	spellings map[string]string // the first spelling of each limited SKU, by its lowercase form
+	mu sync.Mutex
 
 	// Each kind of warning keeps its first example, because one mistake in an endpoint affects all products.
 	aboutCase, aboutOptions string
@@ -34,25 +32,26 @@ func (r *limitReview) check(items []limitedItem) (warnings []string) {
 				"give each variant with its own stock its own SKU", item.sku)
 			warnings = append(warnings, r.aboutOptions)
 		}
-		if first := r.firstSpellingLocked(item.sku); first != item.sku && r.aboutCase == "" {
-			r.aboutCase = fmt.Sprintf("%q and %q differ only in case, but each can sell its whole sales_limit; "+
-				"list an item only if its SKU matches exactly", first, item.sku)
-			warnings = append(warnings, r.aboutCase)
-		}
 	}
 	return warnings
 }
 
-func (r *limitReview) firstSpellingLocked(sku string) string {
-	folded := strings.ToLower(sku)
-	if first, known := r.spellings[folded]; known {
-		return first
+// checkSpellings returns a warning, if it is new, about two spellings under which the shop lists one limited product.
+func (r *limitReview) checkSpellings(first, other string) (warnings []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.aboutCase != "" {
+		return nil
 	}
-	if r.spellings == nil || len(r.spellings) == maxReviewed {
-		r.spellings = make(map[string]string)
+	r.aboutCase = fmt.Sprintf("%q and %q differ only in case, and a node counts them together only once it has seen both; "+
+		"list an item only if its SKU matches exactly", first, other)
+	return []string{r.aboutCase}
+}
+
+func (c *Catalog) warnOfLimits(warnings []string) {
+	for _, warning := range warnings {
+		c.endpoint.log.Warn("a sales limit from the catalog endpoint may not work as intended", "warning", warning)
 	}
-	r.spellings[folded] = sku
-	return sku
 }
 
 // LimitWarnings describes the sales limits in the responses so far that may oversell or undersell.

@@ -18,12 +18,11 @@ func TestDoubtfulLimitsAreLoggedOnce(t *testing.T) {
 			warnings int
 		}{
 			{item("MUG", "size", "L"), `"options":{"size":"L"}`, 0},
-			{item("mug"), `"sales_limit":null`, 0},
+			{item("CUP"), `"sales_limit":null`, 0},
 			{item("SHOE"), `"options":{},"sales_limit":2`, 0},
 			{item("SHOE", "size", "42"), `"sales_limit":2`, 0},
-			{item("shoe"), `"sales_limit":2`, 1},
-			{item("Shoe"), `"sales_limit":2`, 1},
-			{item("SHOE", "size", "42"), `"options":{"size":"42"},"sales_limit":4`, 2},
+			{item("SHOE", "size", "42"), `"options":{"size":"42"},"sales_limit":4`, 1},
+			{item("SHOE", "size", "43"), `"options":{"size":"43"},"sales_limit":4`, 1},
 		} {
 			shop.use(respond(`{"items":[{"sku":"` + step.item.SKU + `","unit_price":1,` + step.fields + `}]}`))
 			if _, err := catalog.Fetch(t.Context(), "EUR", []rules.Item{step.item}); err != nil {

@@ -1,0 +1,29 @@
+package quote
+
+import (
+	"slices"
+
+	"cartd/cart/rules"
+	"cartd/internal/engine/hold"
+)
+
+// withFirstSpellings returns holds, followed by a copy of each whose SKU is a later spelling of a limited product. The copy
+// has the key of the first spelling, so that all spellings draw on one count.
+func withFirstSpellings(holds []hold.Hold, check *rules.PriceCheck) []hold.Hold {
+	if len(check.FirstSpellings) == 0 {
+		return holds
+	}
+	firstKeys := make(map[string]string, len(check.FirstSpellings))
+	for sku, first := range check.FirstSpellings {
+		firstKeys[hold.SKUKey(sku)] = hold.SKUKey(first)
+	}
+
+	all := slices.Clone(holds)
+	for _, h := range holds {
+		if key, found := firstKeys[h.Key]; found {
+			h.Key = key
+			all = append(all, h)
+		}
+	}
+	return all
+}
