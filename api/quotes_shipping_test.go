@@ -54,3 +54,52 @@ func TestShippingOptionWithASuffix(t *testing.T) {
 		})
 	}
 }
+
+func TestOpeningWithoutAShippingOption(t *testing.T) {
+	const missing = `"code":"shipping_option_missing","severity":"error"`
+	post := quote.ShippingOption{ID: "post", Label: "Post", Amount: 49}
+	paid := []quote.ShippingOption{post, {ID: "express", Label: "Express", Amount: 99}}
+	charge := func(kind string, amount int64) []quote.Adjustment {
+		return []quote.Adjustment{{Type: kind, Label: "Charge", Amount: amount}}
+	}
+	for name, test := range map[string]struct {
+		response quote.Response
+		refused  bool
+	}{
+		"all cost money": {quote.Response{ShippingOptions: paid}, true},
+		"only one":       {quote.Response{ShippingOptions: paid[:1]}, true},
+		"another charge": {quote.Response{ShippingOptions: paid, Adjustments: charge(quote.Fee, 49)}, true},
+		"no options":     {quote.Response{}, false},
+		"one is free":    {quote.Response{ShippingOptions: []quote.ShippingOption{post, {ID: "store", Label: "Store"}}}, false},
+		"default option": {quote.Response{ShippingOptions: paid, Adjustments: charge(quote.Shipping, 49)}, false},
+		"free shipping":  {quote.Response{ShippingOptions: paid, Adjustments: charge(quote.Shipping, 0)}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, c := openPricedShop(t)
+			m.respondWith(test.response)
+			m.quoteOf(c).wantContains(`"messages":[]`) // a cart page comes before the choice
+			body := naming(m.review(&c))
+			if !test.refused {
+				m.wantObstacles(c)
+				m.openWith(c, body, c.credentials...).want(201)
+				return
+			}
+
+			m.wantObstacles(c, "shipping_option_missing")
+			m.openWith(c, body, c.credentials...).want(409).wantContains(missing)
+			m.openWith(c, "", m.storefront...).want(409).wantContains(missing)
+
+			m.do("PATCH", c.path, `{"shipping_option":"post"}`, c.credentials...).want(200)
+			m.openWith(c, "", m.storefront...).want(201)
+		})
+	}
+}
+
+func TestShopMayAskForAShippingOptionItself(t *testing.T) {
+	m, c := openPricedShop(t)
+	m.respondWith(quote.Response{
+		ShippingOptions: []quote.ShippingOption{{ID: "post", Label: "Post", Amount: 49}},
+		Messages:        []quote.Message{{Code: "choose_one", Severity: quote.Error}},
+	})
+	m.openWith(c, "", m.storefront...).want(409).wantContains("choose_one").wantOmits("shipping_option_missing")
+}

@@ -92,6 +92,9 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		return nil, Quote{}, err
 	}
 	q := assemble(&view, messages, &response)
+	if cart.IsCheckout(ctx) {
+		q.requireShippingOption(&view)
+	}
 	q.QuantityRules = check.QuantityRules
 	if q.Total != nil {
 		s.identify(&q, &view, *q.Total, q.Adjustments)

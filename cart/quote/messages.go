@@ -72,12 +72,29 @@ func shippingMessages(v *rules.View, r *Response) []Message {
 		return nil
 	}
 	m := Message{Code: shippingOptionUnavailable, Severity: Error, Detail: "the chosen shipping option is not available; choose another"}
-	if slices.ContainsFunc(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping }) {
+	if slices.ContainsFunc(r.Adjustments, isShipping) {
 		m.Severity = Warning
 		m.Detail = "the chosen shipping option is not available, so the shop uses another"
 	}
 	return []Message{m}
 }
+
+// requireShippingOption adds an error to the quote for opening a checkout of v, if the order would ship for free only
+// because no option is chosen. A quote for display has no such error, because a cart page comes before the choice. Nor does
+// a quote that has another error, which may be the shop's own request to choose.
+func (q *Quote) requireShippingOption(v *rules.View) {
+	_, chosen := v.ShippingOption()
+	if chosen || len(q.ShippingOptions) == 0 || q.Blocker() != nil {
+		return
+	}
+	canBeFree := slices.ContainsFunc(q.ShippingOptions, func(o ShippingOption) bool { return o.Amount == 0 })
+	if canBeFree || slices.ContainsFunc(q.Adjustments, isShipping) {
+		return
+	}
+	q.Messages = append(q.Messages, Message{Code: shippingOptionMissing, Severity: Error, Detail: "no shipping option is chosen; choose one"})
+}
+
+func isShipping(a Adjustment) bool { return a.Type == Shipping }
 
 // Offers reports whether the shop accepts the chosen shipping option: it lists none, or lists that id, possibly without a
 // suffix as in "locker:4711". A suffix counts only if the shop charges the option's amount. A shop that knows no suffixes
@@ -86,7 +103,7 @@ func (r *Response) Offers(chosen string) bool {
 	if len(r.ShippingOptions) == 0 {
 		return true
 	}
-	charged := sumOf(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping })
+	charged := sumOf(r.Adjustments, isShipping)
 	return slices.ContainsFunc(r.ShippingOptions, func(o ShippingOption) bool {
 		suffix, found := strings.CutPrefix(chosen, o.ID+":")
 		chargedWithSuffix := found && suffix != "" && charged.IsInt64() && charged.Int64() == o.Amount

@@ -81,6 +81,7 @@ func (o *Opening) PriceWith(ctx context.Context, state *rules.State, offer *rule
 		return Quote{}, nil, err
 	}
 	q := assemble(offer, messagesOf(&check), &response)
+	q.requireShippingOption(offer)
 	switch {
 	case q.Total == nil:
 	case asksShop:

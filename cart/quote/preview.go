@@ -45,6 +45,7 @@ func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State) 
 	var q Quote
 	if answered && coversUnconfirmedLimits(&view, &check, response.Holds) {
 		q = assemble(&view, messages, &response)
+		q.requireShippingOption(&view)
 	} else {
 		q = s.withoutShop(span, &view, messages)
 	}

@@ -93,6 +93,7 @@ const (
 	PriceMissing        = "price_missing"
 	PricingUnavailable  = "pricing_unavailable"
 
+	shippingOptionMissing     = "shipping_option_missing"
 	shippingOptionUnavailable = "shipping_option_unavailable"
 	discountExceedsTotal      = "discount_exceeds_total"
 	emailDoubtful             = "email_doubtful"

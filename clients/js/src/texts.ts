@@ -63,6 +63,7 @@ export const defaultTexts = {
   'quantity_unavailable.one': 'Sorry, you can order only one of those.',
   'quantity_unavailable.sold_out': 'Sorry, that is sold out.',
   'quantity_unavailable.step': 'That is sold in multiples of {quantity_step}.',
+  shipping_option_missing: 'Choose a shipping option.',
   shipping_option_unavailable: 'That shipping option is not available. Choose another.',
   'shipping_option_unavailable.replaced': 'That shipping option is not available, so we will use another.',
 };
