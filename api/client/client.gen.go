@@ -982,6 +982,7 @@ type Message struct {
 	// - `sales_limit_exceeded`: a warning that fewer units are left unsold than the cart has. Opening a checkout never reports it.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
+	// - `shipping_option_missing`: the shopper must choose one of the `shipping_options`. Only opening a checkout reports it.
 	// - `shipping_option_unavailable`: the cart's `shipping_option` is not offered. It is an error,
 	//   unless the shop charged for another option instead.
 	// - `discount_exceeds_total`: the discounts are more than the cart costs.
