@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/cart/checkout"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/internal/base/fileutil"
 )
@@ -109,6 +110,57 @@ func TestRemovedDirectoryIsNotCreatedAgain(t *testing.T) {
 
 	if _, err := os.Stat(c.DataDir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want no directory", err)
+	}
+}
+
+// prepareSale opens a checkout at n, and returns a function that completes it at the node given.
+func prepareSale(t *testing.T, n *Node) (complete func(*Node)) {
+	t.Helper()
+	mustOpenCheckout(t, n)
+	open, err := n.sales.ledger.List(t.Context(), checkout.Query{State: checkout.Open, Limit: 1})
+	mustSucceed(t, err)
+
+	return func(n *Node) {
+		t.Helper()
+		url := "http://" + n.Addr().String() + "/v1/checkouts/" + open[0].ID.String() + "/complete"
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, nil)
+		mustSucceed(t, err)
+		request.Close = true
+
+		response, err := http.DefaultClient.Do(request)
+		mustSucceed(t, err)
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("completing a checkout has the status %d", response.StatusCode)
+		}
+	}
+}
+
+// The older copy has every checkout, so only the missing sale tells it from the current ledger.
+func TestOlderLedgerFileIsNoticed(t *testing.T) {
+	c := shopConfig(t)
+	file := filepath.Join(c.DataDir, fileledger.FileName)
+
+	n := mustStart(t, c)
+	complete := prepareSale(t, n)
+	mustSucceed(t, n.Stop())
+	older, err := os.ReadFile(file)
+	mustSucceed(t, err)
+
+	n = mustStart(t, c)
+	complete(n)
+	mustSucceed(t, n.Stop())
+	current, err := os.ReadFile(file)
+	mustSucceed(t, err)
+
+	for _, step := range []struct {
+		content    []byte
+		incomplete bool
+	}{{current, false}, {older, true}, {current, false}} {
+		mustSucceed(t, os.WriteFile(file, step.content, 0o600))
+		n = mustStart(t, c)
+		wantIncomplete(t, n, step.incomplete)
+		mustSucceed(t, n.Stop())
 	}
 }
 

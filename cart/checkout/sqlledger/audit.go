@@ -18,8 +18,7 @@ type Fingerprint struct {
 	// Latest is the time of the last opening, sale or cancellation, in Unix milliseconds. It is 0 if there is no checkout to lose.
 	Latest  int64   `json:"latest"`
 	Witness Witness `json:"witness,omitzero"`
-	// Receipt names the newest known sale or payment attempt of a ledger that can fail over. It is opaque, except that a
-	// newer one compares greater.
+	// Receipt names the newest known sale or payment attempt. It is opaque, except that a newer one compares greater.
 	Receipt string `json:"receipt,omitempty"`
 }
 
@@ -86,7 +85,7 @@ func (l *Ledger) noteChange(h checkout.Head, at time.Time) {
 	defer e.mu.Unlock()
 	if f := &e.fingerprint; err == nil && cmp.Or(f.ID, id) == id {
 		f.ID, f.Latest = id, max(f.Latest, millis(at))
-		if l.usesReceipts() {
+		if l.audited {
 			f.Receipt = newerReceipt(f.Receipt, receiptOf(h))
 		}
 	}
@@ -180,6 +179,12 @@ func ledgersOf(missing map[string]int64) (ids []string) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// Incomplete reports whether the ledger is marked as missing checkouts. Unlike [Ledger.Audit], it never writes.
+func (l *Ledger) Incomplete(ctx context.Context) (bool, error) {
+	rows, err := l.run(ctx, nil, selectMarks)
+	return len(asMarks(rows).missing()) > 0, err
 }
 
 // Accept records that the checkouts lost so far will not be restored, including losses that no node has noticed yet. It reports

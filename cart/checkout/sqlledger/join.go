@@ -27,7 +27,8 @@ type Joined struct {
 // expired, canceled, completed, the later expiry time, and the payment attempts of both. Data erased in either ledger
 // is erased. l keeps its id. Join is idempotent, and nodes may use both ledgers while it runs.
 //
-// Afterward, the checkouts of the other ledger no longer count as missing; see [Ledger.Audit].
+// Afterward, the checkouts of the other ledger no longer count as missing, unless it is missing some of them itself.
+// Its unresolved losses become those of l; see [Ledger.Audit].
 func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 	return l.JoinWithProgress(ctx, from, func(JoinProgress) {})
 }
@@ -100,14 +101,12 @@ func (l *Ledger) marksAfterJoin(ctx context.Context, from *Ledger) (t Transactio
 	if err := errors.Join(from.db.Run(ctx, read[0]), l.db.Run(ctx, read[1])); err != nil {
 		return nil, err
 	}
-	// The mark of the loss may be later than now, if a node's clock is ahead of this one.
-	t.addMark(markRestored+source.ledgerID(), max(millis(time.Now()), target.marks()[markMissing+source.ledgerID()]))
-	for name, through := range target.marks().missing() {
-		if ledger, receipt := splitLoss(name); ledger == source.ledgerID() && receipt != "" {
-			t.addMark(markRestored+name, through)
-		}
-	}
 	inherited := source.marks()
+	lacksOwnCheckouts := slices.Contains(ledgersOf(inherited.missing()), source.ledgerID())
+	if !lacksOwnCheckouts {
+		t.addRestoredMarks(source.ledgerID(), target.marks())
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(inherited)) {
 		if name == markMerged || strings.HasPrefix(name, markRestored) {
 			t.addMark(name, inherited[name])
@@ -119,6 +118,18 @@ func (l *Ledger) marksAfterJoin(ctx context.Context, from *Ledger) (t Transactio
 		}
 	}
 	return t, nil
+}
+
+// addRestoredMarks resolves all losses of the given ledger's checkouts in a target that has the marks m.
+func (t *Transaction) addRestoredMarks(ledger string, m marks) {
+	// The mark of the loss may be later than now, if a node's clock is ahead of this one.
+	t.addMark(markRestored+ledger, max(millis(time.Now()), m[markMissing+ledger]))
+
+	for name, through := range m.missing() {
+		if id, receipt := splitLoss(name); id == ledger && receipt != "" {
+			t.addMark(markRestored+name, through)
+		}
+	}
 }
 
 // join merges checkouts into a ledger.

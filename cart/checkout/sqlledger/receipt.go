@@ -10,8 +10,9 @@ import (
 	"cartd/cart/checkout"
 )
 
-// A receipt names the newest sale or payment attempt that a process knows to be committed. It reveals the loss of recent
-// sales that no process could reinsert, which the witness is too old to show.
+// A receipt names the newest sale or payment attempt that a process knows to be committed. It reveals losses that the
+// witness cannot show: recent sales that no process could reinsert, and later sales of the checkouts in an older copy. Only
+// an audited ledger keeps a receipt, because only audits resolve a marked loss.
 //
 // Another process may yet reinsert them. Their loss is therefore marked under a name of its own, the ledger's id and the
 // receipt, and any audit that finds the sale resolves it. Older releases take that name for the id of a missing ledger.
@@ -100,12 +101,9 @@ func splitLoss(name string) (ledger, receipt string) {
 	return ledger, receipt
 }
 
-// usesReceipts reports whether the ledger can fail over, and has audits that resolve a marked loss.
-func (l *Ledger) usesReceipts() bool { return l.audited && l.retained.lag > 0 }
-
 // nextReceipt returns the receipt of the newest retained change if that is newer than known, and otherwise known.
 func (l *Ledger) nextReceipt(known string) string {
-	if !l.usesReceipts() {
+	if !l.audited {
 		return known
 	}
 	return newerReceipt(known, l.retained.newestReceipt())

@@ -34,12 +34,12 @@ func (r *restoration) restoreLedger(ctx context.Context, from string, into Targe
 	return r.joinLedger(ctx, source, into, out)
 }
 
-// joinLedger joins source, which may be nil, into the target's ledger. It creates no ledger unless there are checkouts
+// joinLedger joins source, which may be nil, into the target's ledger. It creates no ledger unless source has anything
 // to restore, because the shop may not use checkout, and its role may lack the privileges.
 func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, into Target, out io.Writer) (err error) {
 	needed := into.LedgerOnly
 	if source != nil && !needed {
-		needed, err = hasCheckouts(ctx, source, "")
+		needed, err = wasUsed(ctx, source)
 		if err != nil {
 			return err
 		}
@@ -73,6 +73,14 @@ func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, 
 			strings.Join(audit.Missing, ", "))
 	}
 	return err
+}
+
+// wasUsed reports whether a ledger has checkouts, or has lost some.
+func wasUsed(ctx context.Context, l *sqlledger.Ledger) (bool, error) {
+	if found, err := hasCheckouts(ctx, l, ""); found || err != nil {
+		return found, err
+	}
+	return l.Incomplete(ctx)
 }
 
 func hasCheckouts(ctx context.Context, l *sqlledger.Ledger, state checkout.State) (bool, error) {

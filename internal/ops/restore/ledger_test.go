@@ -2,10 +2,13 @@ package restore
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"cartd/cart/checkout/ledgertest"
 	pgledger "cartd/cart/checkout/postgres"
@@ -45,5 +48,73 @@ func TestRestoreExplainsAMissingWatchTable(t *testing.T) {
 	err = (&restoration{log: log}).joinCheckouts(t.Context(), source, target, true, io.Discard)
 	if !errors.Is(err, watch.ErrNoTable) || !strings.Contains(err.Error(), "run cartd migrate") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestBackupKeepsALedgerIncomplete restores the backup of a ledger with each kind of loss.
+func TestBackupKeepsALedgerIncomplete(t *testing.T) {
+	lost := ledgertest.Fresh("").Row
+	at := time.Now().Add(-time.Hour).UnixMilli()
+	for name, test := range map[string]struct {
+		sells bool
+		lose  func(*sqlledger.Fingerprint)
+	}{
+		"replaced and still empty": {false, func(f *sqlledger.Fingerprint) { f.ID = "another" }},
+		"replaced":                 {true, func(f *sqlledger.Fingerprint) { f.ID = "another" }},
+		"rolled back": {true, func(f *sqlledger.Fingerprint) {
+			f.Witness = sqlledger.Witness{Checkout: lost.ID, Cart: lost.Cart, Created: at}
+		}},
+		"without its last sale": {true, func(f *sqlledger.Fingerprint) { f.Receipt = fmt.Sprintf("%015d/%s/sold", at, lost.ID) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := slog.New(slog.DiscardHandler)
+			original := Target{DataDir: t.TempDir()}
+			carts, _, err := original.open(t.Context(), log)
+			shop := ledgertest.Shop{TB: t}
+			shop.Check(err)
+			shop.Check(carts.Close())
+
+			l, err := original.OpenLedger(t.Context(), log)
+			shop.Check(err)
+			defer l.Close()
+			shop.Ledger = l
+			if test.sells {
+				shop.Buy(ledgertest.Fresh(""))
+			}
+
+			backUp := func() string {
+				file := filepath.Join(t.TempDir(), "backup.db")
+				_, err := Backup(t.Context(), original, file, log)
+				shop.Check(err)
+				return file
+			}
+			incompleteAfter := func(file string, into Target) bool {
+				shop.Check(Run(t.Context(), file, into, io.Discard, log))
+				restored, err := into.OpenLedger(t.Context(), log)
+				shop.Check(err)
+				defer restored.Close()
+				audit, err := restored.Audit(t.Context(), time.Now(), 0)
+				shop.Check(err)
+				return len(audit.Missing) > 0
+			}
+
+			f := sqlledger.Fingerprint{Latest: at}
+			f.ID, err = l.ID(t.Context())
+			shop.Check(err)
+			test.lose(&f)
+			l.Expect(sqlledger.Fingerprint{}) // forget the sale, which is dated a second ahead
+			l.Expect(f)
+			_, err = l.Audit(t.Context(), time.Now(), 0)
+			shop.Check(err)
+
+			incomplete := backUp()
+			shop.Equal("incomplete in a new directory", incompleteAfter(incomplete, Target{DataDir: t.TempDir()}), true)
+			shop.Equal("incomplete in its own directory", incompleteAfter(incomplete, original), true)
+
+			_, err = l.Accept(t.Context(), time.Now())
+			shop.Check(err)
+			shop.Equal("incomplete after the acceptance", incompleteAfter(incomplete, original), false)
+			shop.Equal("incomplete with a later backup", incompleteAfter(backUp(), Target{DataDir: t.TempDir()}), false)
+		})
 	}
 }
