@@ -40,15 +40,12 @@ func checkCommand(environ []string) *cobra.Command {
 			"results. Exit with 1 if a response is missing or invalid, or if the payment endpoint accepts a wrong signature.\n" +
 			"Before starting a node, use --offline: a node runs well without the shop.\n" +
 			"A sample with a sales limit is also looked up in another case, which the endpoint must not list.\n\n" +
-			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It\n" +
-			"creates no payment and sends no webhook. Standard error lists the parts that were not tested.",
+			"This command opens no port and changes nothing, so it can run beside a node with the same settings. It reads the\n" +
+			"stores only if the data directory was last used with the other kind of store. It creates no payment and sends no\n" +
+			"webhook. Standard error lists the parts that were not tested.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := c.load(cmd, environ)
-			for _, v := range c.ignored {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", v.WithRemedy())
-			}
-			if err != nil {
+			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
 
@@ -58,12 +55,15 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := c.checkDataDir(); err != nil {
 				return usageError{err}
 			}
+			if err := node.CheckStore(cmd.Context(), c.node()); err != nil {
+				return usageError{err}
+			}
 			warnAboutPayments(cmd.ErrOrStderr(), c.node())
 			if err := shop.run(cmd.Context(), cmd.OutOrStdout(), c.node()); err != nil {
 				return err
 			}
 			shop.printUntested(cmd.ErrOrStderr(), c.node())
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "ok")
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), "ok")
 			return err
 		},
 	}

@@ -45,7 +45,6 @@ type config struct {
 	public      publicConfig
 	cluster     clusterConfig
 	observe     observeConfig
-	ignored     ignoredVariables
 }
 
 // flags declares all flags of serve on f. Each one also needs an entry in [ServeFlagGroups].
@@ -56,7 +55,8 @@ func (c *config) flags(f *pflag.FlagSet) {
 		"IP address or host name for all listeners except --admin-listen; "+
 			"a listener's own flag overrides it, unless that has only a port, as in :8000")
 	f.BoolVar(&c.platformEnv, platformEnvFlag, false,
-		"listen on the port in the variable PORT, and use DATABASE_URL as --database-url, as platforms such as Heroku set them")
+		"listen on the port in the variable PORT, and use DATABASE_URL as --database-url, as platforms such as Heroku set them; "+
+			"needs a database, or a --data-dir on a volume")
 	f.StringVar(&c.listen, listenFlag, "127.0.0.1:8080", "address of the HTTP API")
 	f.StringVar(&c.adminListen, adminListenFlag, "127.0.0.1:8081",
 		"address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
@@ -87,13 +87,22 @@ func (c *config) flags(f *pflag.FlagSet) {
 }
 
 // load fills in unset flags from the environment and validates the result. All its errors are usage errors.
-// The caller must report c.ignored even after an error, which an ignored variable may have caused.
-func (c *config) load(cmd *cobra.Command, environ []string) (err error) {
-	c.ignored, err = applyEnvironment(cmd.Flags(), environ)
+func (c *config) load(cmd *cobra.Command, environ []string) error {
+	flags := cmd.Flags()
+	dirOnCommandLine := flags.Changed(dataDirFlag)
+
+	ignored, err := applyEnvironment(flags, environ)
 	if err != nil {
 		return usageError{err}
 	}
-	if err := c.check(cmd.Flags().Changed); err != nil {
+	if err := ignored.applyToNode(flags, environ); err != nil {
+		return usageError{err}
+	}
+
+	if err := c.check(flags.Changed); err != nil {
+		return usageError{err}
+	}
+	if err := c.checkPlatformStore(dirOnCommandLine); err != nil {
 		return usageError{err}
 	}
 	return nil
@@ -109,7 +118,6 @@ func (c *config) node() node.Config {
 		DatabaseURL:      c.databaseURL,
 		DatabaseURLFile:  c.urlFiles.database,
 		FsyncElsewhere:   c.fsync.elsewhere,
-		IgnoredVariables: c.ignored,
 		Limits:           rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:           int64(c.memory),
 		AuditRate:        c.auditRate,

@@ -55,11 +55,11 @@ func applyEnvironment(flags *pflag.FlagSet, environ []string) (ignored ignoredVa
 
 		appliesToLedger := f.Name == fsyncElsewhereFlag && hasLedger
 		if by := overridingFlag(flags, given, f.Name); by != nil && !appliesToLedger {
-			ignored.add(name, value, by)
+			ignored.add(ignoredVariable{name: name, sets: f.Name, by: by.Name}, value)
 			continue
 		}
-		if err := flags.Set(f.Name, value); err != nil {
-			return nil, fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: their flags accept any value
+		if err := setFromVariable(flags, f.Name, name, value); err != nil {
+			return nil, err
 		}
 	}
 
@@ -71,6 +71,13 @@ func applyEnvironment(flags *pflag.FlagSet, environ []string) (ignored ignoredVa
 	}
 	err = fromPlatform(flags, given, environ, &ignored)
 	return ignored, err
+}
+
+func setFromVariable(flags *pflag.FlagSet, flag, variable, value string) error {
+	if err := flags.Set(flag, value); err != nil {
+		return fmt.Errorf("%s=%q: %w", variable, value, err) // never a secret: their flags accept any value
+	}
+	return nil
 }
 
 // knownVariables returns the flag of each valid variable. It is nil for the variables of other commands.
@@ -142,7 +149,7 @@ func fromPlatform(flags *pflag.FlagSet, onCommandLine map[string]bool, environ [
 	case flags.Changed(databaseURLFlag), flags.Changed(databaseURLFileFlag):
 		return nil
 	case onCommandLine[dataDirFlag]:
-		ignored.add(platformDatabaseVar, url, flags.Lookup(dataDirFlag))
+		ignored.add(ignoredVariable{name: platformDatabaseVar, sets: databaseURLFlag, by: dataDirFlag}, url)
 		return nil
 	case url == "":
 		return errors.New("DATABASE_URL is empty; set it to a PostgreSQL database, or remove it to store carts in --data-dir")

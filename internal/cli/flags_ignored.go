@@ -5,12 +5,10 @@ import (
 	"io"
 
 	"github.com/spf13/pflag"
-
-	"cartd/internal/ops/status"
 )
 
 // overriddenBy maps each flag that configures one kind of store to the flag that selects the other kind. If that other
-// flag is on the command line, the first flag's variable is ignored.
+// flag is on the command line, the first flag's variable is ignored. For a node, see [ignoredVariables.applyToNode].
 var overriddenBy = map[string]string{
 	databaseURLFlag: dataDirFlag, databaseURLFileFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag,
 }
@@ -26,15 +24,47 @@ func overridingFlag(flags *pflag.FlagSet, onCommandLine map[string]bool, name st
 	return nil
 }
 
-// ignoredVariables lists the variables that a flag for the other store has overridden. It never holds their values, which may
-// contain a password.
-type ignoredVariables []status.IgnoredVariable
+// ignoredVariable is a variable that a flag for the other store has overridden.
+type ignoredVariable struct {
+	name string
+	sets string // the flag that it would have set
+	by   string // the flag that overrides it
+}
 
-// add records a variable, unless it is empty and so configures nothing.
-func (all *ignoredVariables) add(name, value string, by *pflag.Flag) {
+func (v ignoredVariable) String() string {
+	return fmt.Sprintf("%s is ignored, because --%s is on the command line", v.name, v.by)
+}
+
+// ignoredVariables never holds the variables' values, which may contain a password.
+type ignoredVariables []ignoredVariable
+
+// add records a variable, unless its value is empty and so configures nothing.
+func (all *ignoredVariables) add(v ignoredVariable, value string) {
 	if value != "" {
-		*all = append(*all, status.IgnoredVariable{Name: name, Flag: by.Name, Instead: envName(by)})
+		*all = append(*all, v)
 	}
+}
+
+// applyToNode applies the variables after all, because a node uses a data directory beside its database. The exception is a
+// database that --data-dir overrides, which is an error: either store may be the one with the shop's orders.
+func (all ignoredVariables) applyToNode(flags *pflag.FlagSet, environ []string) error {
+	for _, v := range all {
+		if v.sets == databaseURLFlag || v.sets == databaseURLFileFlag {
+			return fmt.Errorf("--%s selects SQLite, but %s selects PostgreSQL; if the node has run with these settings, "+
+				"its carts and orders are in SQLite, so unset %[2]s; to use PostgreSQL, replace the flag with %[3]s",
+				dataDirFlag, v.name, dataDirVar)
+		}
+
+		if v.sets == fsyncElsewhereFlag && !flags.Changed(databaseURLFlag) {
+			continue // there is no server that it could describe
+		}
+
+		value, _ := lookupEnv(environ, v.name)
+		if err := setFromVariable(flags, v.sets, v.name, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // warnOfDatabase prints a warning for each variable that names the carts' database, for a command that supports only SQLite.

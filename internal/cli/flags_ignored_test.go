@@ -3,7 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,42 +25,75 @@ func ignoredIn(output string) (names []string) {
 	return names
 }
 
-func TestCheckNamesIgnoredVariables(t *testing.T) {
-	urlFile := filetest.New(t, secretURL)
-	placeholders := strings.NewReplacer("$URL", secretURL, "$FILE", urlFile)
-	for _, test := range []struct{ args, environ, want string }{
-		{"--data-dir d", "CARTD_DATABASE_URL=$URL", "CARTD_DATABASE_URL"},
-		{"--data-dir d", "CARTD_DATABASE_URL_FILE=$FILE", "CARTD_DATABASE_URL_FILE"},
-		{"--data-dir d", "CARTD_DATABASE_URL=$URL CARTD_DATABASE_FSYNC_ELSEWHERE=true", "CARTD_DATABASE_FSYNC_ELSEWHERE CARTD_DATABASE_URL"},
-		{"--data-dir d --platform-env", "DATABASE_URL=$URL", "DATABASE_URL"},
-		{"--data-dir d", "CARTD_PLATFORM_ENV=true CARTD_DATABASE_URL=$URL DATABASE_URL=$URL", "CARTD_DATABASE_URL DATABASE_URL"},
-		{"--database-url $URL", "CARTD_DATA_DIR=d", "CARTD_DATA_DIR"},
-		{"--database-url-file $FILE", "CARTD_DATA_DIR=d", "CARTD_DATA_DIR"},
+// storeSettings returns a function that splits arguments or variables, and fills in $URL and $FILE.
+func storeSettings(t *testing.T) func(string) []string {
+	placeholders := strings.NewReplacer("$URL", secretURL, "$FILE", filetest.New(t, secretURL))
+	return func(text string) []string { return strings.Fields(placeholders.Replace(text)) }
+}
 
-		// These settings have the effect that an operator expects.
-		{"", "CARTD_DATABASE_URL=$URL CARTD_DATA_DIR=d", ""},
-		{"--data-dir d", "CARTD_DATA_DIR=e", ""},
-		{"--data-dir d", "CARTD_DATABASE_URL=", ""},
-		{"--data-dir d", "DATABASE_URL=$URL", ""},
-		{"--data-dir d", "CARTD_LEDGER_URL=$URL CARTD_DATABASE_FSYNC_ELSEWHERE=true", ""},
-		{"--data-dir d --database-url $URL", "CARTD_DATABASE_URL=$URL CARTD_DATA_DIR=e", ""},
-		{"--data-dir d --database-url $URL", "CARTD_DATABASE_URL_FILE=$FILE", ""},
-		{"--data-dir d --database-url-file $FILE --platform-env", "CARTD_DATABASE_URL=$URL DATABASE_URL=$URL", ""},
-		{"--platform-env", "CARTD_DATA_DIR=d DATABASE_URL=$URL", ""},
+// wantRefusal checks that both serve and check exit with 2 and print want. The context is canceled, so that a node which
+// wrongly starts also stops.
+func wantRefusal(t *testing.T, args, environ []string, want string) {
+	t.Helper()
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+
+	for _, command := range [][]string{{"check"}, serveArgs()} {
+		var out logBuffer
+		code := Run(ctx, append(command, args...), environ, &out, &out)
+		if got := out.String(); code != 2 || !strings.Contains(got, want) || strings.Contains(got, "sesame") {
+			t.Errorf("%v %s %v: got exit code %d and %q, want 2 and %q", environ, command[0], args, code, got, want)
+		}
+	}
+}
+
+func TestDataDirMustNotHideADatabase(t *testing.T) {
+	t.Chdir(t.TempDir())
+	fields := storeSettings(t)
+	for environ, hidden := range map[string]string{
+		"CARTD_DATABASE_URL=$URL":                                     "CARTD_DATABASE_URL",
+		"CARTD_DATABASE_URL_FILE=$FILE":                               "CARTD_DATABASE_URL_FILE",
+		"CARTD_DATABASE_URL=$URL CARTD_DATABASE_FSYNC_ELSEWHERE=true": "CARTD_DATABASE_URL",
+		"CARTD_DATABASE_URL=$URL CARTD_DATA_DIR=d":                    "CARTD_DATABASE_URL",
+		"CARTD_PLATFORM_ENV=true DATABASE_URL=$URL":                   "DATABASE_URL",
 	} {
-		var stdout, stderr bytes.Buffer
-		args := strings.Fields(placeholders.Replace("check " + test.args))
-		code := Run(t.Context(), args, strings.Fields(placeholders.Replace(test.environ)), &stdout, &stderr)
+		wantRefusal(t, fields("--data-dir d"), fields(environ), "unset "+hidden+"; to use PostgreSQL, replace the flag with CARTD_DATA_DIR")
+	}
+}
 
-		if code != 0 || stdout.String() != "ok\n" {
-			t.Errorf("%s check %s: exit code %d: %s%s", test.environ, test.args, code, &stdout, &stderr)
+func TestStoreSettingsOfANode(t *testing.T) {
+	fields := storeSettings(t)
+	for _, test := range []struct {
+		args, environ string
+		dir           string // empty if none was set
+		database      string
+	}{
+		{"--database-url $URL", "CARTD_DATA_DIR=d", "d", secretURL},
+		{"--database-url-file $FILE", "CARTD_DATA_DIR=d", "d", secretURL},
+		{"--database-url $URL", "CARTD_DATA_DIR=", "", secretURL},
+		{"", "CARTD_DATABASE_URL=$URL CARTD_DATA_DIR=d", "d", secretURL},
+		{"--data-dir d", "CARTD_DATA_DIR=e", "d", ""},
+		{"--data-dir d", "CARTD_DATABASE_URL=", "d", ""},
+		{"--data-dir d", "DATABASE_URL=$URL", "d", ""},
+		{"--data-dir d", "CARTD_DATABASE_FSYNC_ELSEWHERE=true", "d", ""},
+		{"--data-dir d", "CARTD_LEDGER_URL=$URL CARTD_DATABASE_FSYNC_ELSEWHERE=true", "d", ""},
+		{"--data-dir d --database-url $URL", "CARTD_DATABASE_URL=$URL CARTD_DATA_DIR=e", "d", secretURL},
+		{"--data-dir d --database-url $URL", "CARTD_DATABASE_URL_FILE=$FILE", "d", secretURL},
+		{"--data-dir d --database-url-file $FILE --platform-env", "CARTD_DATABASE_URL=$URL DATABASE_URL=$URL", "d", secretURL},
+		{"--platform-env", "CARTD_DATA_DIR=d DATABASE_URL=$URL", "d", secretURL},
+	} {
+		c, err := ParseServeFlags(fields(test.args), fields(test.environ))
+		if !c.HasDataDir {
+			c.DataDir = ""
 		}
-		if got := strings.Join(ignoredIn(stderr.String()), " "); got != test.want {
-			t.Errorf("%s check %s: got warnings for %q, want %q", test.environ, test.args, got, test.want)
+		if err != nil || c.DataDir != test.dir || c.DatabaseURL != test.database {
+			t.Errorf("%s %s: got %q, %q and %v, want %q and %q", test.environ, test.args, c.DataDir, c.DatabaseURL, err, test.dir, test.database)
 		}
-		if strings.Contains(stderr.String(), "sesame") {
-			t.Errorf("%s check %s printed the password: %s", test.environ, test.args, &stderr)
-		}
+	}
+
+	c := mustConfig(t, "--data-dir d --database-url "+secretURL, "CARTD_DATABASE_FSYNC_ELSEWHERE=true")
+	if !c.FsyncElsewhere {
+		t.Error("--data-dir hides CARTD_DATABASE_FSYNC_ELSEWHERE from a node with a database")
 	}
 }
 
@@ -72,8 +105,6 @@ func TestStoreCommandsNameIgnoredVariables(t *testing.T) {
 		{"restore", file},
 		{"database", "accept"},
 		{"vacuum"},
-		{"check", "--durability", "zones=2"}, // fails only because the database is ignored
-		{"serve", "--durability", "zones=2"},
 	} {
 		var stdout, stderr bytes.Buffer
 		environ := []string{"CARTD_DATABASE_URL=" + secretURL, "CARTD_PLATFORM_ENV=true", "DATABASE_URL=" + secretURL}
@@ -88,31 +119,12 @@ func TestStoreCommandsNameIgnoredVariables(t *testing.T) {
 	}
 }
 
-func TestServeLogsIgnoredVariables(t *testing.T) {
-	ctx, stop := context.WithCancel(t.Context())
-	stop()
-	var out logBuffer
-	Run(ctx, append(serveArgs(), "--platform-env", "--data-dir", t.TempDir()), []string{"DATABASE_URL=" + secretURL}, &out, &out)
-
-	var warnings string
-	for line := range strings.Lines(out.String()) {
-		var entry struct{ Level, Msg, Why string }
-		if err := json.Unmarshal([]byte(line), &entry); err != nil {
-			t.Errorf("the log has a line that is not JSON: %s", line)
-		}
-		if entry.Level == "WARN" {
-			warnings += entry.Msg + ": " + entry.Why + "\n"
-		}
+func TestDirectoryOfADatabaseIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	const fingerprint = `{"rows":[{"id":"AAAAAAAAAAAAAAAAAAAAAQ==","revision":1}]}`
+	if err := os.WriteFile(filepath.Join(dir, "cartd-database.json"), []byte(fingerprint), 0o600); err != nil {
+		t.Fatal(err)
 	}
 
-	for _, want := range []string{"DATABASE_URL is ignored", "set CARTD_DATA_DIR instead", "the next deploy loses them"} {
-		if !strings.Contains(warnings, want) {
-			t.Errorf("no warning says %q:\n%s", want, warnings)
-		}
-	}
-	for _, unwanted := range []string{"is not set", "sesame"} {
-		if strings.Contains(out.String(), unwanted) {
-			t.Errorf("the log says %q:\n%s", unwanted, &out)
-		}
-	}
+	wantRefusal(t, []string{"--data-dir", dir}, nil, "run cartd restore --data-dir "+dir)
 }

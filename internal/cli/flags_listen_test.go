@@ -47,7 +47,7 @@ func TestPlatformEnv(t *testing.T) {
 		{"", "CARTD_PLATFORM_ENV=true CARTD_LISTEN=:8080 CARTD_DATA_DIR=/data", ":5000", platform}, // the image
 		{"--platform-env", "CARTD_LISTEN=127.0.0.1:8080 CARTD_DATABASE_URL=" + own, "127.0.0.1:5000", own},
 		{"--platform-env --bind 10.0.0.7", "", "10.0.0.7:5000", platform},
-		{"--platform-env --listen :80 --data-dir carts", "", ":80", ""},
+		{"--platform-env --listen :80", "", ":80", platform},
 	} {
 		c := mustConfig(t, test.args, append(strings.Fields(test.environ), "PORT=5000", "DATABASE_URL="+platform)...)
 		if c.Listen != test.listen || c.DatabaseURL != test.database {
@@ -66,6 +66,20 @@ func TestPlatformEnv(t *testing.T) {
 			t.Errorf("%s with %s: got exit code %d and %q, want 2 and %q", test.command, test.variable, code, got, test.want)
 		}
 	}
+}
+
+func TestPlatformNeedsAStoreThatLasts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const platform, image = "CARTD_PLATFORM_ENV=true", "CARTD_DATA_DIR=/data"
+	wantRefusal(t, nil, []string{platform}, "attach PostgreSQL as DATABASE_URL")
+
+	if _, err := ParseServeFlags(nil, []string{platform, image}); err == nil || !strings.Contains(err.Error(), "add --data-dir /data") {
+		t.Errorf("the image without a database: got %v, want an error with the remedy", err)
+	}
+
+	mustConfig(t, "--data-dir /data", platform, image)
+	mustConfig(t, "", platform, "CARTD_DATA_DIR=/var/data")
+	mustConfig(t, "", image)
 }
 
 func TestPlatformWithoutDatabaseWarns(t *testing.T) {

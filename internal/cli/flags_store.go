@@ -19,18 +19,36 @@ import (
 
 const (
 	dataDirFlag    = "data-dir"
+	dataDirVar     = envPrefix + "DATA_DIR"
 	defaultDataDir = "./cartd-data"
+	// imageDataDir is the value that the container image gives dataDirVar.
+	imageDataDir = "/data"
 
 	databaseURLFlag  = "database-url"
 	databaseURLUsage = "store carts in this PostgreSQL database instead of --data-dir: postgres://user:password@host:5432/database"
-	dataDirUsage     = "directory of the SQLite store, created if missing. This flag overrides CARTD_DATABASE_URL; " +
-		"with that variable, use CARTD_DATA_DIR instead"
+	dataDirUsage     = "directory of the SQLite store, created if missing. With a database in CARTD_DATABASE_URL, " +
+		"set CARTD_DATA_DIR instead of this flag"
 )
 
 var (
 	errTwoStores = errors.New("--database-url and --data-dir contradict each other; set only one of them")
 	errNoDataDir = errors.New("--data-dir must not be empty")
 )
+
+// checkPlatformStore returns an error if a node on a platform has neither a database nor a directory that its operator chose.
+// The image's variable is no such choice, because it is set whether or not the directory is a volume.
+func (c *config) checkPlatformStore(dirOnCommandLine bool) error {
+	if !c.platformEnv || c.databaseURL != "" || dirOnCommandLine {
+		return nil
+	}
+	if c.hasDataDir && c.dataDir != imageDataDir {
+		return nil
+	}
+
+	return fmt.Errorf("--%s needs a database, because a platform discards the carts and orders in %s at each deploy; "+
+		"attach PostgreSQL as %s, or if that directory is on a volume, add --%s %[2]s to the command line",
+		platformEnvFlag, c.dataDir, platformDatabaseVar, dataDirFlag)
+}
 
 // storeConfig holds the flags of commands that open a store or ledger directly, without a node.
 type storeConfig struct {

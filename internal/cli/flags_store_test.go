@@ -17,7 +17,7 @@ func TestDatabaseSettings(t *testing.T) {
 	}{
 		"restore with two stores":                 {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
 		"both flags":                              {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
-		"flag overrides variable":                 {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
+		"a flag and a variable":                   {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
 		"empty":                                   {[]string{"serve"}, []string{"CARTD_DATABASE_URL="}, 2, "--database-url is not a URL"},
 		"no PostgreSQL":                           {[]string{"serve", "--database-url", "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "--database-url is not a URL"},
 		"malformed":                               {[]string{"serve", "--database-url", "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "--database-url is not a URL"},

@@ -20,18 +20,18 @@ func TestURLFileSettings(t *testing.T) {
 		args, environ   []string
 		url, file, fail string
 	}{
-		"flag":                 {args: []string{"--database-url-file", file}, url: inFile, file: file},
-		"variable":             {environ: []string{"CARTD_DATABASE_URL_FILE=" + file}, url: inFile, file: file},
-		"file over variable":   {args: []string{"--database-url-file", file}, environ: []string{"CARTD_DATABASE_URL=" + other}, url: inFile, file: file},
-		"URL over variable":    {args: []string{"--database-url", other}, environ: []string{"CARTD_DATABASE_URL_FILE=none"}, url: other},
-		"--data-dir overrides": {args: []string{"--data-dir", "x"}, environ: []string{"CARTD_DATABASE_URL_FILE=none"}},
-		"platform":             {args: []string{"--platform-env"}, environ: []string{"CARTD_DATABASE_URL_FILE=" + file, "DATABASE_URL=" + other}, url: inFile, file: file},
-		"both":                 {environ: []string{"CARTD_DATABASE_URL_FILE=" + file, "CARTD_DATABASE_URL=" + other}, fail: "contradict"},
-		"empty name":           {environ: []string{"CARTD_LEDGER_URL_FILE="}, fail: "--ledger-url-file must not be empty"},
-		"missing":              {args: []string{"--database-url-file", "none"}, fail: "--database-url-file: open none"},
-		"URL as the name":      {args: []string{"--database-url-file", other}, fail: "got a URL"},
-		"only a password":      {args: []string{"--ledger-url-file", filetest.New(t, "sesame")}, fail: "is not a URL"},
-		"missing CA":           {args: []string{"--ledger-url", other + "?sslrootcert=ca.pem"}, fail: "--ledger-url is unusable: cannot read sslrootcert: open ca.pem"},
+		"flag":               {args: []string{"--database-url-file", file}, url: inFile, file: file},
+		"variable":           {environ: []string{"CARTD_DATABASE_URL_FILE=" + file}, url: inFile, file: file},
+		"file over variable": {args: []string{"--database-url-file", file}, environ: []string{"CARTD_DATABASE_URL=" + other}, url: inFile, file: file},
+		"URL over variable":  {args: []string{"--database-url", other}, environ: []string{"CARTD_DATABASE_URL_FILE=none"}, url: other},
+		"beside --data-dir":  {args: []string{"--data-dir", "x"}, environ: []string{"CARTD_DATABASE_URL_FILE=none"}, fail: "selects SQLite"},
+		"platform":           {args: []string{"--platform-env"}, environ: []string{"CARTD_DATABASE_URL_FILE=" + file, "DATABASE_URL=" + other}, url: inFile, file: file},
+		"both":               {environ: []string{"CARTD_DATABASE_URL_FILE=" + file, "CARTD_DATABASE_URL=" + other}, fail: "contradict"},
+		"empty name":         {environ: []string{"CARTD_LEDGER_URL_FILE="}, fail: "--ledger-url-file must not be empty"},
+		"missing":            {args: []string{"--database-url-file", "none"}, fail: "--database-url-file: open none"},
+		"URL as the name":    {args: []string{"--database-url-file", other}, fail: "got a URL"},
+		"only a password":    {args: []string{"--ledger-url-file", filetest.New(t, "sesame")}, fail: "is not a URL"},
+		"missing CA":         {args: []string{"--ledger-url", other + "?sslrootcert=ca.pem"}, fail: "--ledger-url is unusable: cannot read sslrootcert: open ca.pem"},
 	} {
 		c, err := ParseServeFlags(test.args, test.environ)
 		if text := fmt.Sprint(err); (err != nil) != (test.fail != "") || !strings.Contains(text, test.fail) || strings.Contains(text, "sesame") ||

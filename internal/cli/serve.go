@@ -33,15 +33,13 @@ func serveCommand(environ []string) *cobra.Command {
 			"Each flag also has an environment variable, such as CARTD_DATA_DIR for --data-dir. Flags override environment\nvariables.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			log := commandLogger(cmd)
-			err := c.load(cmd, environ)
-			for _, v := range c.ignored {
-				log.Warn("an environment variable has no effect", "why", v.WithRemedy())
-			}
-			if err != nil {
+			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
-			return serve(cmd, c, environ, log)
+			if err := node.CheckStore(cmd.Context(), c.node()); err != nil {
+				return usageError{err}
+			}
+			return serve(cmd, c, environ, commandLogger(cmd))
 		},
 	}
 	c.addTo(cmd)
@@ -113,13 +111,9 @@ func serve(cmd *cobra.Command, c config, environ []string, log *slog.Logger) err
 
 // warnAboutPlatformStore warns if a node on a platform has no database, because its disk is usually temporary.
 func (c *config) warnAboutPlatformStore(log *slog.Logger) {
-	const risk = "so carts are stored in --data-dir; unless that is a volume, the next deploy loses them"
-	switch {
-	case !c.platformEnv || c.databaseURL != "":
-	case len(c.ignored) > 0:
-		log.Warn("--platform-env: a flag overrides the database's variable, "+risk, "data_dir", c.dataDir)
-	default:
-		log.Warn("--platform-env: DATABASE_URL is not set, "+risk, "data_dir", c.dataDir)
+	if c.platformEnv && c.databaseURL == "" {
+		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; unless that is a volume, the next deploy loses them",
+			"data_dir", c.dataDir)
 	}
 }
 

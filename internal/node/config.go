@@ -19,7 +19,6 @@ import (
 	"cartd/internal/engine/overload"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
-	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
 
@@ -33,8 +32,6 @@ type Config struct {
 	DatabaseURL     string // may contain a password; never print or log it
 	DatabaseURLFile string // file that DatabaseURL was read from, if any
 	FsyncElsewhere  bool   // accept a PostgreSQL server that runs with fsync=off
-
-	IgnoredVariables []status.IgnoredVariable // only reported in the status
 
 	Durability  store.Durability // for requests without a Cart-Durability header
 	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
@@ -226,10 +223,10 @@ func applyHook[T any](f func(T) T, v T) T {
 	return f(v)
 }
 
-// Advice to add a database or a data directory names both forms, because either flag overrides the other's variable.
 const (
+	// adviseDatabase names both forms, because the flag --data-dir contradicts the variable.
 	adviseDatabase = "use CARTD_DATABASE_URL, or --database-url if --data-dir is on the command line"
-	adviseDataDir  = "use CARTD_DATA_DIR, or --data-dir if --database-url is on the command line"
+	adviseDataDir  = "set CARTD_DATA_DIR"
 )
 
 // warnAboutConfig logs settings that are valid but risky, or probably unintended.

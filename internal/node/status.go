@@ -30,7 +30,6 @@ func (n *Node) Status() *status.Document {
 	doc.Pools = n.poolStatus(doc)
 	doc.SecondPrimaries = n.secondPrimaries()
 	doc.AwaitingMigration = n.awaitingMigration()
-	doc.IgnoredVariables = n.config.IgnoredVariables
 	doc.SharedAddress = n.sharedAddress.status(doc)
 	doc.UntrustedProxy = n.untrustedProxy.status(doc)
 	doc.Files = make(map[string]status.File, len(n.files))

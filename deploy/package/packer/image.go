@@ -63,6 +63,7 @@ func (r release) image(stage fs.FS, platform *v1.Platform) (v1.Image, error) {
 			User:       "65532:65532",
 			WorkingDir: "/data",
 			// The admin listener has no authentication, so it keeps its default loopback address.
+			// internal/cli knows this value of CARTD_DATA_DIR, to tell it from a directory that an operator chose.
 			Env:          []string{"PATH=/usr/bin", "CARTD_DATA_DIR=/data", "CARTD_LISTEN=:8080"},
 			ExposedPorts: map[string]struct{}{"8080/tcp": {}},
 			Volumes:      map[string]struct{}{"/data": {}},

@@ -64,8 +64,6 @@ type Document struct {
 
 	AwaitingMigration []string `json:"awaiting_migration,omitempty"` // features that wait for cartd migrate
 
-	IgnoredVariables []IgnoredVariable `json:"ignored_variables,omitempty"`
-
 	SharedAddress  *SharedAddress `json:"shared_address,omitempty"`  // nil unless one was seen recently
 	UntrustedProxy *SharedAddress `json:"untrusted_proxy,omitempty"` // nil unless one forwarded a request recently
 

@@ -95,7 +95,6 @@ func Judge(doc *Document) []Finding {
 	all.checkout(doc)
 	all.upgrade(doc)
 	all.schema(doc)
-	all.ignoredVariables(doc)
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return all
 }

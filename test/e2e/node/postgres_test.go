@@ -5,7 +5,6 @@ package node
 import (
 	"bytes"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -128,24 +127,4 @@ func TestBehindPooler(t *testing.T) {
 	p.Terminate()
 	harness.MustRestore(t, harness.RestoreCounts{Changed: 2}, "--database-url", other, url)
 	harness.StartOn(t, "--database-url", other).WantShown(want)
-}
-
-// TestIgnoredDatabaseIsANote checks that status names a variable that --data-dir overrides, and stays ok.
-func TestIgnoredDatabaseIsANote(t *testing.T) {
-	t.Parallel()
-	cartd, _ := harness.Build(t)
-	cmd := exec.Command(cartd, append(harness.ServeArgs(), "--data-dir", t.TempDir())...)
-	cmd.Env = []string{"CARTD_DATABASE_URL=postgres://cartd:sesame@127.0.0.1:1/cartd"}
-	p := harness.LaunchCommand(t, cmd)
-	harness.Await(t, "the node is ready", func() bool { return p.ReadyStatus() == http.StatusOK })
-
-	admin := strings.TrimPrefix(p.Admin, "http://")
-	code, summary, _ := harness.Cartd(t, "status", "--admin", admin)
-	if code != 0 || !strings.Contains(summary, "CARTD_DATABASE_URL is ignored") {
-		t.Errorf("got exit code %d, want 0 and a note on the variable:\n%s", code, summary)
-	}
-	_, document, _ := harness.Cartd(t, "status", "--admin", admin, "--json")
-	if all := summary + document + p.Output(); strings.Contains(all, "sesame") {
-		t.Errorf("the password was printed:\n%s", all)
-	}
 }
