@@ -65,7 +65,11 @@ func unprivileged(url string) string { return strings.Replace(url, "cartd@", "sh
 func wantRivals(t *testing.T, s *Store, want ...primary.Rival) {
 	t.Helper()
 	s.source.chooser.Review(background)
-	if got := s.Rivals(); !slices.Equal(got, want) {
+	got := s.Rivals()
+	for i := range got {
+		got[i].Incarnation = "" // it depends on the server's start time
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("got the rivals %+v, want %+v", got, want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
 )
@@ -78,12 +79,15 @@ type gate struct {
 	rule   *agreement
 	region *gossip.Node // nil for a standalone node, whose gate is always open
 	log    *slog.Logger
-	open   atomic.Bool // all nodes have announced their values, and the latest comparison found no conflict
+	// veto, if not nil, finds a conflict that the announced values do not show. It returns the violated agreement, or nil.
+	veto func(own string) (violated *agreement, conflict string)
+	open atomic.Bool // all nodes have announced their values, and the latest comparison found no conflict
 
 	mu           sync.Mutex
-	value        string // this node's
-	allAnnounced bool   // all other nodes have announced their values at least once
-	conflict     string // empty if the latest comparison found none
+	value        string     // this node's
+	allAnnounced bool       // all other nodes have announced their values at least once
+	violated     *agreement // nil if the latest comparison found no conflict
+	conflict     string     // describes the violation
 }
 
 // announce records this node's value and sends it to the other nodes.
@@ -116,28 +120,39 @@ func (g *gate) compare() error {
 		return g.rule.errNoValue
 	}
 	others, complete := g.region.Announcements(g.rule.topic.Name())
-	var conflict string
-	for _, a := range others {
-		if c := g.rule.conflict(g.value, a.Value, status.ShortName(a.Node)+" in "+a.Region); c != "" {
-			conflict = c
-		}
-	}
+	violated, conflict := g.findConflictLocked(others)
 	switch {
-	case conflict != "" && g.conflict == "":
-		g.rule.logBlocked(g.log, conflict)
-	case conflict == "" && g.conflict != "":
-		g.rule.logAgreed(g.log, g.value)
+	case violated == g.violated:
+	case violated != nil:
+		violated.logBlocked(g.log, conflict)
+	default:
+		g.violated.logAgreed(g.log, g.value)
 	}
+
+	g.violated = violated
 	g.conflict = conflict
 	g.allAnnounced = g.allAnnounced || complete
-	g.open.Store(g.allAnnounced && conflict == "")
+	g.open.Store(g.allAnnounced && violated == nil)
 	switch {
-	case conflict != "":
-		return g.rule.errConflict
+	case violated != nil:
+		return violated.errConflict
 	case !g.allAnnounced:
 		return g.rule.errUnannounced
 	}
 	return nil
+}
+
+// findConflictLocked returns the agreement that the nodes violate and a description of the conflict, or nil.
+func (g *gate) findConflictLocked(others []replication.Announcement) (violated *agreement, conflict string) {
+	for _, a := range slices.Backward(others) {
+		if c := g.rule.conflict(g.value, a.Value, status.ShortName(a.Node)+" in "+a.Region); c != "" {
+			return g.rule, c
+		}
+	}
+	if g.veto == nil {
+		return nil, ""
+	}
+	return g.veto(g.value)
 }
 
 // status returns this node's value, the latest conflict, and whether some nodes have yet to announce their values.

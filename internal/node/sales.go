@@ -61,7 +61,7 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	}
 	o.ForgettingGuests = n.attributeGuests
 	if s.ledger != nil {
-		s.gate = gate{rule: &sameLedger, region: n.region, log: n.log}
+		s.gate = gate{rule: &sameLedger, veto: n.findPromotedLedger, region: n.region, log: n.log}
 		s.identify(ctx)
 		s.auditor = ledgerAuditor{
 			ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log,

@@ -13,9 +13,8 @@ import (
 )
 
 const (
-	timeline    = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
-	incarnation = timeline + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
-	unnoted     = "timeline IS DISTINCT FROM " + timeline
+	timeline = primary.TimelineHex
+	unnoted  = "timeline IS DISTINCT FROM " + timeline
 
 	noteTimeline = "UPDATE cartd_ledger SET timeline = " + timeline +
 		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
@@ -51,7 +50,7 @@ func (w *watched) reportsTimeline(ctx context.Context) (bool, error) {
 	if !wanted || w.distributed {
 		return false, nil
 	}
-	err := w.queryRow(ctx, "SELECT "+incarnation, nil)
+	err := w.queryRow(ctx, "SELECT "+primary.Incarnation, nil)
 	if unsupported(err) {
 		w.opts.Logger.Warn("cannot read the ledger database's timeline; "+
 			"checkout will not pause after a failover, so use a synchronous standby to avoid selling items twice", "error", err)
@@ -144,11 +143,11 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)
 		return s, false, err
 	}
-	s = server{db: w.db, expression: incarnation, secured: w.secured}
+	s = server{db: w.db, expression: primary.Incarnation, secured: w.secured}
 	for {
 		var started time.Time
 		var timelineChanged bool
-		err = w.queryRow(ctx, "SELECT "+facts+", "+incarnation+", pg_postmaster_start_time(), "+unnoted+", "+settling+" FROM cartd_ledger",
+		err = w.queryRow(ctx, "SELECT "+facts+", "+s.expression+", pg_postmaster_start_time(), "+unnoted+", "+settling+" FROM cartd_ledger",
 			&s.id, &s.missing, &s.serializable, &s.incarnation, &started, &timelineChanged, &unsettled)
 		s.started = started.UnixMicro()
 		if err != nil || !timelineChanged {

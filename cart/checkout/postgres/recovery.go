@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"hash/crc32"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,7 +70,7 @@ func (w *watched) WasFollowing() bool { return w.recovery.follower.Load() }
 
 // checkAt identifies a health check that began at a time of the server's clock.
 func (s server) checkAt(now time.Time) sqlledger.HealthCheck {
-	return sqlledger.HealthCheck{Server: crc32.ChecksumIEEE([]byte(s.id + s.incarnation)), At: now.UnixMicro()}
+	return sqlledger.HealthCheck{Server: sqlledger.HashServer(s.id, s.incarnation), At: now.UnixMicro()}
 }
 
 // beginCheck identifies the current health check. It needs no statement after a survey.

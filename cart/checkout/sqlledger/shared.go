@@ -1,6 +1,8 @@
 package sqlledger
 
 import (
+	"hash/crc32"
+
 	"cartd/internal/engine/health"
 	"cartd/internal/engine/primary"
 )
@@ -43,6 +45,11 @@ func (l *Ledger) WasFollowing() bool {
 type HealthCheck struct {
 	Server uint32 // changes when the server is restarted or replaced
 	At     int64  // when the check began, in Unix microseconds of the server's clock
+}
+
+// HashServer returns the [HealthCheck.Server] of a ledger on a server with the given [primary.Incarnation].
+func HashServer(ledgerID, incarnation string) uint32 {
+	return crc32.ChecksumIEEE([]byte(ledgerID + incarnation))
 }
 
 // Covers reports whether c began on the same server as other, and no earlier. No check covers the zero one.

@@ -142,6 +142,8 @@ type Rival struct {
 	InUse string // the host that the process uses instead
 	// Unused means that it has no record of use since its promotion. Nodes whose URL has one host may still write to it.
 	Unused bool
+	// Incarnation is the server's value of [Incarnation], by which other nodes announce that they use it.
+	Incarnation string
 }
 
 // rivals returns the other writable servers. There are none while the current one is down, because one of them may be about
@@ -153,7 +155,7 @@ func (e election) rivals() (all []Rival) {
 	for _, s := range e.primaries() {
 		if s.writable && !s.locked && s.identity != e.current.identity {
 			unused := s.timeline >= e.current.timeline && !s.used()
-			all = append(all, Rival{Host: s.host, InUse: e.current.host, Unused: unused})
+			all = append(all, Rival{Host: s.host, InUse: e.current.host, Unused: unused, Incarnation: s.incarnation})
 		}
 	}
 	return all

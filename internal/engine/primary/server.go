@@ -21,13 +21,14 @@ type identity struct {
 // server is the result of inspecting one host.
 type server struct {
 	identity
-	host      string
-	standby   bool
-	writable  bool
-	written   int64 // the latest timeline in its history on which a node has written; 0 if unknown
-	firstUsed int64 // when a node first wrote on that timeline, in Unix microseconds; 0 if unknown
-	locked    bool  // a record could not be read, so written may be too low
-	err       error // why the host could not be inspected
+	incarnation string // the value of [Incarnation]
+	host        string
+	standby     bool
+	writable    bool
+	written     int64 // the latest timeline in its history on which a node has written; 0 if unknown
+	firstUsed   int64 // when a node first wrote on that timeline, in Unix microseconds; 0 if unknown
+	locked      bool  // a record could not be read, so written may be too low
+	err         error // why the host could not be inspected
 }
 
 // used reports whether a node has written on the server's own timeline.
@@ -63,34 +64,48 @@ func IsFull(err error) bool {
 	return e.Code == tooManyConnections || fullPooler
 }
 
+// TimelineHex is the SQL expression for a primary's timeline, as eight hexadecimal digits. The timeline in pg_control_checkpoint is
+// outdated for minutes after a promotion, so this takes it from the WAL file's name.
+const TimelineHex = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
+
+// Incarnation is the SQL expression for a text that identifies a running primary. It changes after a restart or a promotion.
+// Nodes of different releases compare its hash, so the format must not change.
+const Incarnation = TimelineHex + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
+
 const (
-	// The timeline in pg_control_checkpoint is outdated for minutes after a promotion, so this takes it from the WAL file's name.
-	timeline = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::BIT(32)::BIGINT"
+	timeline = "('x' || " + TimelineHex + ")::BIT(32)::BIGINT"
 	system   = "(SELECT system_identifier FROM pg_control_system())"
 
 	// selectIdentity returns no row on a standby, which would reject it under SERIALIZABLE. It reads no table, so no lock can
 	// delay a connection.
 	selectIdentity = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-		SELECT ` + system + `, ` + timeline + `, (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::BIGINT,
+		SELECT ` + Incarnation + `, ` + system + `, ` + timeline + `, (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::BIGINT,
 			(current_setting('transaction_read_only') = 'off')::INT
 		WHERE NOT pg_is_in_recovery()`
 )
 
 // identify inspects the server behind conn, apart from its records.
 func identify(ctx context.Context, host string, conn *pgconn.PgConn) server {
-	s := server{host: host}
-	row, err := queryIntegers(ctx, conn, selectIdentity)
+	row, err := queryRow(ctx, conn, selectIdentity)
 	switch {
 	case isUnsupported(err):
+		return server{host: host}
 	case err != nil:
-		s.err = err
+		return server{host: host, err: err}
 	case len(row) == 0:
-		s.standby = true
-	default:
-		s.identity = identity{system: row[0], timeline: row[1], started: row[2]}
-		s.writable = row[3] == 1
+		return server{host: host, standby: true}
 	}
-	return s
+
+	numbers, err := parseIntegers(row[1:])
+	if err != nil {
+		return server{host: host, err: err}
+	}
+	return server{
+		identity:    identity{system: numbers[0], timeline: numbers[1], started: numbers[2]},
+		incarnation: string(row[0]),
+		host:        host,
+		writable:    numbers[3] == 1,
+	}
 }
 
 // isUnsupported reports whether a statement needs a function, a privilege or a lock that this session cannot have.
@@ -106,9 +121,9 @@ func isUnsupported(err error) bool {
 	return true
 }
 
-// queryIntegers returns the first row of the last statement in sql, with 0 for NULL. The statements share one transaction and
-// one round trip, and leave no state in a pooler's session.
-func queryIntegers(ctx context.Context, conn *pgconn.PgConn, sql string) ([]int64, error) {
+// queryRow returns the first row of the last statement in sql, or nil. The statements share one transaction and one round trip,
+// and leave no state in a pooler's session.
+func queryRow(ctx context.Context, conn *pgconn.PgConn, sql string) ([][]byte, error) {
 	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err != nil || len(results) == 0 {
 		return nil, err
@@ -117,8 +132,22 @@ func queryIntegers(ctx context.Context, conn *pgconn.PgConn, sql string) ([]int6
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	integers := make([]int64, len(rows[0]))
-	for i, text := range rows[0] {
+	return rows[0], nil
+}
+
+// queryIntegers is like queryRow for a row of integers.
+func queryIntegers(ctx context.Context, conn *pgconn.PgConn, sql string) ([]int64, error) {
+	row, err := queryRow(ctx, conn, sql)
+	if err != nil {
+		return nil, err
+	}
+	return parseIntegers(row)
+}
+
+// parseIntegers returns the values of a row, with 0 for NULL.
+func parseIntegers(row [][]byte) (integers []int64, err error) {
+	integers = make([]int64, len(row))
+	for i, text := range row {
 		if text == nil {
 			continue
 		}
