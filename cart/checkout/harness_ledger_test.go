@@ -176,6 +176,7 @@ func (l ledger) Sell(ctx context.Context, s checkout.Sale) (_ checkout.Head, sol
 			return
 		}
 		blocked = l.blocker(s)
+		blocked = cmp.Or(r.managedBlocker(s), blocked)
 		if blocked != nil {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/engine/watch"
 )
 
 // These methods make the in-memory ledger a checkout.PaymentLedger.
@@ -30,6 +31,15 @@ func (t *tables) blocker(s checkout.Sale) error {
 	return nil
 }
 
+// managedBlocker returns the error for a sale that names no attempt while a managed one is pending, or nil.
+func (r *row) managedBlocker(s checkout.Sale) error {
+	managed := slices.ContainsFunc(r.Watches, func(w watch.Watch) bool { return w.Attempt == r.Attempts.Started })
+	if s.Attempt == 0 && managed && r.Pending(s.Now) {
+		return &checkout.PaymentPendingError{Checkout: r.ID, Attempt: r.Attempts.Started}
+	}
+	return nil
+}
+
 func (l ledger) StartPayment(ctx context.Context, s checkout.Sale) (checkout.Reserved, error) {
 	return transact(ctx, l, "StartPayment", func() (result checkout.Reserved, err error) {
 		r := l.row(s.ID)
@@ -40,11 +50,17 @@ func (l ledger) StartPayment(ctx context.Context, s checkout.Sale) (checkout.Res
 			result.SoldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns))
 			if result.SoldBy == (checkout.ID{}) {
 				err = l.blocker(s)
+				if len(r.Personal) == 0 {
+					err = checkout.ErrCheckoutErased
+				}
 				result.Started = err == nil
 			}
 		}
 		if result.Started {
 			r.Attempts = checkout.Attempts{Started: r.Attempts.Started + 1, Failed: r.Attempts.Failed, StartedAt: s.Now}
+		}
+		if result.Started && s.Watched {
+			r.Watches = append(slices.Clip(r.Watches), watch.Watch{Attempt: r.Attempts.Started, StartedAt: s.Now, Live: true})
 		}
 		result.Head = r.Head
 		return result, err

@@ -12,9 +12,9 @@ import (
 // Ledger is the database that stores checkouts and decides between competing sales. Each method makes its changes in
 // one transaction, and must return when its context is done.
 //
-// [ErrNotFound], [ErrErased] and [PaymentPendingError] are definite results. After any other error the outcome is
-// unknown: the transaction may have been committed, or may still be. Any checkout, sale or absence that a method
-// reports must be as durable as a commit.
+// [ErrNotFound], [ErrErased], [ErrCheckoutErased] and [PaymentPendingError] are definite results. After any other error
+// the outcome is unknown: the transaction may have been committed, or may still be. Any checkout, sale or absence that a
+// method reports must be as durable as a commit.
 //
 // If webhooks are enabled, a transaction that inserts a checkout, changes its state or records an abandoned cart also
 // writes the corresponding event to an outbox. A transaction that changes nothing writes no event.
@@ -130,9 +130,13 @@ type SelectiveEraser interface {
 // other checkout that shares one of them and could otherwise be sold, StartPayment and [Ledger.Sell] change nothing and
 // return a [*PaymentPendingError]. Sell also sets [Attempts.PaidBy]. [Ledger.Erase] keeps a checkout with a pending
 // attempt, without its personal data, and [Inspector.BeingPaid] counts it even after it has expired.
+//
+// If the pending attempt has a watch, Sell also returns a [*PaymentPendingError] for the checkout itself, unless the sale
+// names an attempt. The money of such a sale has come another way, and the shopper could still pay on the provider's page.
 type PaymentLedger interface {
 	// StartPayment starts the next attempt at s.Now, if the checkout is open, has not reached its expiry time, has no
-	// pending attempt, and could be sold with s. It may return [ErrNoPayments].
+	// pending attempt, and could be sold with s. It returns [ErrCheckoutErased] if such a checkout has lost its
+	// personal data. It may return [ErrNoPayments].
 	StartPayment(ctx context.Context, s Sale) (Reserved, error)
 
 	// SetPaymentReference sets the reference, if attempt is the checkout's latest.
@@ -154,6 +158,12 @@ var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")
 
 // ErrErased is returned by [Ledger.Insert] for a cart that was erased.
 var ErrErased = errors.New("checkout: the cart was erased")
+
+// ErrCheckoutErased is returned by [PaymentLedger.StartPayment] for a checkout whose order would have no address.
+var ErrCheckoutErased = &rules.Error{
+	Reason: Closed,
+	Detail: "no payment can start, because the checkout's personal data has been erased; open a new checkout",
+}
 
 // Key identifies a sold cart entry. The ledger lets only one sale claim each key.
 type Key = rules.SaleKey
@@ -207,12 +217,11 @@ type Sale struct {
 	Keys    []Key  // sorted, without duplicates
 	Turns   []Turn // sorted by cart, without duplicates
 	Now     time.Time
-	Attempt int // the payment attempt that took the money; 0 means the pending one, if any
+	Attempt int // the payment attempt that took the money; 0 means the pending one, if any, which must have no watch
 
 	Holds []hold.Hold // sorted by hash; empty unless the ledger is a [hold.Ledger]
 
-	// Watched means that the checkout has watches, or that the attempt that is about to start gets one, with FieldsHash. Only
-	// the ledgers of this module support watches.
+	// Watched means that the checkout has watches, or that the attempt that is about to start gets one, with FieldsHash.
 	Watched    bool
 	FieldsHash string
 }

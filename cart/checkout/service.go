@@ -86,7 +86,7 @@ type Service struct {
 
 	cleared        cleared
 	uncleared      map[ID]*uncleared    // used only by poll
-	erasures       retryQueue[rules.ID] // of carts that a back end erased
+	erasures       retryQueue[rules.ID] // of carts that a back end deleted; unlike deletions, it has a file
 	deletions      retryQueue[rules.ID] // of carts that a shopper deleted
 	purgedErasures retryQueue[rules.ID] // of carts that have no tombstone
 	merges         retryQueue[privacy.Merge]
@@ -142,7 +142,7 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()
 	switch err := call(ctx); {
-	case err == nil, isPaymentPending(err), hasReason(err, hold.Unavailable):
+	case err == nil, isPaymentPending(err), hasReason(err, hold.Unavailable), errors.Is(err, ErrCheckoutErased):
 		return err
 	case errors.Is(err, hold.ErrNoTables):
 		return errNoHolds

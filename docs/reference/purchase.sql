@@ -320,6 +320,18 @@ WHERE EXISTS (
             FROM unnest(@claims) AS list (value)
         ) AS holders
         WHERE holder IS NOT NULL
+    )
+    OR (
+        (SELECT coalesce(length(personal), 0) FROM cartd_ledger_offers WHERE id = @id) = 0
+        AND EXISTS (
+            SELECT 1
+            FROM cartd_ledger_checkouts
+            WHERE id = @id
+                AND coalesce(state, '') = 'open'
+                AND expires_at > @now
+                AND NOT EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND failed < started)
+        )
+        AND true
     );
 
 -- 6.6

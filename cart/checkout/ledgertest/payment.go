@@ -16,6 +16,7 @@ var paymentTests = map[string]func(Shop){
 	"Attempts": attempts, "Reservation": reservation, "AttemptNeedsAnOpenCheckout": attemptNeedsAnOpenCheckout,
 	"CancelWhilePending": cancelWhilePending, "LatePayment": latePayment, "EraseWhilePending": eraseWhilePending,
 	"RacingPayments": racingPayments, "RacingCancellation": racingCancellation, "ListFilters": listFilters,
+	"SaleDuringManagedAttempt": saleDuringManagedAttempt, "AttemptAfterErasure": attemptAfterErasure,
 }
 
 func (s Shop) payments() checkout.PaymentLedger { return s.Ledger.(checkout.PaymentLedger) }
@@ -187,6 +188,58 @@ func latePayment(s Shop) {
 	beingPaid(over, nil)
 	s.Buy(s.Reserve(forgotten.Rival().again(over)))
 	s.Equal("a shopper's cancellation after the period", s.cancelUnlessPending(forgotten, time.Now().Add(over)), checkout.Cancelled)
+}
+
+func saleDuringManagedAttempt(s Shop) {
+	// The returned sale is not marked as watched, like that of a caller that read the checkout before the attempt started.
+	reserveManaged := func() Offer {
+		o := Fresh("")
+		watched := o
+		watched.Sale.Watched = true
+		s.Reserve(watched)
+		return o
+	}
+	wantPaidBy := func(what string, o Offer, attempt int) {
+		head, _ := s.Sell(o)
+		s.Equal(what, []any{head.State, head.Attempts.PaidBy}, []any{checkout.Completed, attempt})
+	}
+
+	named := reserveManaged()
+	before := s.Get(named)
+	_, _, err := s.Ledger.Sell(s.Context(), named.Sale)
+	got, _ := errors.AsType[*checkout.PaymentPendingError](err)
+	s.Equal(fmt.Sprintf("the rejection (%v)", err), got, &checkout.PaymentPendingError{Checkout: named.Row.ID, Attempt: 1})
+	s.Equal("the row after the rejection", s.Get(named), before)
+
+	named.Sale.Attempt = 1
+	wantPaidBy("a sale that names the attempt", named, 1)
+	named.Sale.Attempt = 0
+	wantPaidBy("a repeat that does not", named, 1)
+
+	failed := reserveManaged()
+	s.FailPayment(failed, 1)
+	wantPaidBy("a sale after the attempt has failed", failed, 0)
+
+	replaced := reserveManaged()
+	s.FailPayment(replaced, 1)
+	s.StartPayment(replaced)
+	wantPaidBy("a sale during a back end's later attempt", replaced, 2)
+}
+
+func attemptAfterErasure(s Shop) {
+	unpaid, pending := Fresh(""), s.Reserve(Fresh(""))
+	s.Open(unpaid)
+	s.Erase("", unpaid.Row.Cart, pending.Row.Cart)
+
+	_, err := s.payments().StartPayment(s.Context(), unpaid.Sale)
+	s.Equal(fmt.Sprintf("the attempt is refused (%v)", err), errors.Is(err, checkout.ErrCheckoutErased), true)
+	s.Equal("attempts after the refusal", s.Get(unpaid).Attempts, checkout.Attempts{})
+	s.Equal("a repeat finds the pending attempt", s.StartPayment(pending).Head.Pending(pending.Sale.Now), true)
+
+	for _, o := range []Offer{unpaid, pending} {
+		head, _ := s.Sell(o)
+		s.Equal("state after a sale", head.State, checkout.Completed)
+	}
 }
 
 func eraseWhilePending(s Shop) {

@@ -3,6 +3,7 @@ package sqlledger
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"cartd/cart/checkout"
@@ -25,6 +26,10 @@ const (
 	isOnTime = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND expires_at >= @lapsed)"
 	// payingAttempt yields the attempt that a sale names, for a row of cartd_ledger_payments.
 	payingAttempt = "CASE WHEN @attempt = 0 AND failed < started THEN started ELSE @attempt END"
+	// awaitsManagedPayment is true if the checkout @id has a pending attempt with a watch.
+	awaitsManagedPayment = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE " + undecided + " AND " + mayBePending + ") AND " +
+		"EXISTS (SELECT 1 FROM " + watchesTable + " WHERE checkout = @id AND " +
+		"attempt = (SELECT started FROM cartd_ledger_payments WHERE checkout = @id AND failed < started))"
 
 	insertTurn      = "INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at) "
 	insertUncleared = "INSERT INTO cartd_ledger_uncleared (id, sold_at) SELECT @id, @now "
@@ -33,8 +38,18 @@ const (
 // Sell completes a checkout, unless another sale has claimed one of its entries or sale numbers. In that case it
 // returns the id of that sale. If another checkout has reserved one, the error is a [checkout.PaymentPendingError]. If
 // the checkout has no pending attempt and a hold does not fit, it is a hold.UnavailableError.
+//
+// A sale that names no attempt also gets a [checkout.PaymentPendingError] while the checkout's own managed attempt is pending.
 func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
-	return l.compete(ctx, s, func(s checkout.Sale) (checkout.Row, error) {
+	ownObstacle := func(row checkout.Row) error {
+		latest := row.Attempts.Started
+		managed := slices.ContainsFunc(row.Watches, func(w watch.Watch) bool { return w.Attempt == latest })
+		if s.Attempt == 0 && managed && row.Pending(s.Now) {
+			return &checkout.PaymentPendingError{Checkout: s.ID, Attempt: latest}
+		}
+		return nil
+	}
+	return l.compete(ctx, s, ownObstacle, func(s checkout.Sale) (checkout.Row, error) {
 		args := saleArgs(s)
 		var t Transaction
 		t.addClaims(s, args, ifUndecided)
@@ -42,6 +57,9 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 		failIfBlocked := failIfReserved(ifUndecided + " AND NOT (" + hasReservation + " AND " + isOnTime + ")")
 		if s.Watched {
 			failIfBlocked += " OR " + isBeingRefunded
+		}
+		if s.Attempt == 0 { // regardless of s.Watched, because the attempt may have started since the checkout was read
+			failIfBlocked += " OR (" + awaitsManagedPayment + ")"
 		}
 		t.add(args, failIfBlocked, release,
 			"UPDATE cartd_ledger_payments SET paid_by = "+payingAttempt+" "+ifUndecided+" AND checkout = @id",
@@ -63,8 +81,10 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 // compete calls try, which runs a transaction that fails with ErrDuplicate if an entry or a sale number is sold or
 // reserved, or a hold does not fit. In that case compete returns the competing sale, a [checkout.PaymentPendingError] or a
 // hold.UnavailableError. If the obstacle is gone, because an attempt failed or a sale was purged meanwhile, it tries again.
+//
+// The transaction may also fail because of the checkout's own state. ownObstacle returns the error for such a state, or nil.
 func (l *Ledger) compete(
-	ctx context.Context, s checkout.Sale, try func(checkout.Sale) (checkout.Row, error),
+	ctx context.Context, s checkout.Sale, ownObstacle func(checkout.Row) error, try func(checkout.Sale) (checkout.Row, error),
 ) (checkout.Head, checkout.ID, error) {
 	const maxTries = 8 // after that, the caller gets an error that it may retry
 	for range maxTries {
@@ -84,6 +104,9 @@ func (l *Ledger) compete(
 		rival, s.Turns = taken().rival(s, row.CreatedAt)
 		if rival != (checkout.ID{}) {
 			return row.Head, rival, nil
+		}
+		if err := ownObstacle(row); err != nil {
+			return row.Head, checkout.ID{}, err
 		}
 		if owedRefund.yielded() {
 			return row.Head, checkout.ID{}, watch.ErrRefundOwed

@@ -23,6 +23,8 @@ const (
 	isStartable = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND " + unindexedState + " = 'open' AND " +
 		"expires_at > @now AND NOT " + unfailed + ")"
 	ifStartable = "WHERE " + isStartable
+	// lacksPersonalData is true if the checkout @id has been erased.
+	lacksPersonalData = "(SELECT coalesce(length(personal), 0) FROM cartd_ledger_offers WHERE id = @id) = 0"
 
 	// packedAttempts yields a row of cartd_ledger_payments as one value, so that a subquery can return it.
 	packedAttempts = "started || ' ' || failed || ' ' || paid_by || ' ' || started_at || ' ' || revision || ' ' || reference"
@@ -56,7 +58,13 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 		startable += " AND " + hasWatchTable
 	}
 	where := "WHERE " + startable
-	result.Head, result.SoldBy, err = l.compete(ctx, s, func(s checkout.Sale) (checkout.Row, error) {
+	ownObstacle := func(row checkout.Row) error {
+		if len(row.Personal) == 0 && !row.Pending(s.Now) {
+			return checkout.ErrCheckoutErased
+		}
+		return nil
+	}
+	result.Head, result.SoldBy, err = l.compete(ctx, s, ownObstacle, func(s checkout.Sale) (checkout.Row, error) {
 		switch refused, err := l.refusesAttempt(ctx, s); {
 		case err != nil:
 			return checkout.Row{}, err
@@ -66,7 +74,7 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 		args := saleArgs(s)
 		var t Transaction
 		t.addClaims(s, args, where)
-		t.add(args, failIfReserved(where),
+		t.add(args, failIfReserved(where)+" OR ("+lacksPersonalData+" AND "+startable+")",
 			insertReservation+"SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id) FROM @claims "+
 				where+" ON CONFLICT DO NOTHING")
 		t.add(args, archiveLatest(where))

@@ -46,8 +46,7 @@ func TestProcessingAttemptStaysPending(t *testing.T) {
 			s.Check(err)
 			s.Equal("pending, overdue and slow", []int64{stats.PendingPayments, stats.OverduePayments, stats.SlowPayments}, []int64{1, 1, 1})
 
-			head, _ = s.Sell(o)
-			s.Equal("state", head.State, checkout.Completed)
+			s.Equal("state", s.sellLatest(o).State, checkout.Completed)
 			s.purgeNow()
 			s.Equal("rows after the purge", len(s.query(nil, "SELECT 1 FROM cartd_ledger_processing")), 0)
 		}
@@ -97,7 +96,6 @@ func TestDebitsOfMergedLedgersDoNotBlockEachOther(t *testing.T) {
 		second.Check(second.l.RecordProcessing(t.Context(), rival.Row.ID, 1, false, rival.Sale.Now))
 		_, err := s.l.Join(t.Context(), second.l)
 		s.Check(err)
-		head, _ := s.Sell(o)
-		s.Equal("state", head.State, checkout.Completed)
+		s.Equal("state", s.sellLatest(o).State, checkout.Completed)
 	})
 }

@@ -32,6 +32,9 @@ var completionRaces = races{
 		a.race(sale(a.opened(o)), attempt(o)).want("completed", changedBySale("payments", "reservations")...)
 		a.Equal("paid by", a.Get(o).Attempts.PaidBy, 1)
 	},
+	"its managed attempt starts": func(a arena, o ledgertest.Offer) {
+		a.race(sale(a.opened(o)), attempt(managed(o))).want(reserved)
+	},
 	"its attempt fails": func(a arena, o ledgertest.Offer) {
 		a.race(sale(a.Reserve(o)), failure(o)).want("completed", changedBySale("hold_counters")...)
 	},

@@ -32,9 +32,10 @@ func tooLate(o ledgertest.Offer) ledgertest.Offer {
 	return at(o, o.Row.ExpiresAt.Add(checkout.LatePayment+time.Second))
 }
 
-// managed returns o with watches for its attempts.
+// managed returns o with watches for its attempts. Its sale names the first.
 func managed(o ledgertest.Offer) ledgertest.Offer {
 	o.Sale.Watched = true
+	o.Sale.Attempt = 1
 	return o
 }
 

@@ -7,6 +7,10 @@ var paymentRaces = races{
 		a.Open(o)
 		a.race(attempt(managed(o)), cancellation(o)).want("cancelled")
 	},
+	"the cart is deleted": func(a arena, _ ledgertest.Offer) {
+		o := a.opened(ledgertest.Fresh(""))
+		a.race(attempt(o), deletion(o)).want(erased)
+	},
 	"the checkout is sold": func(a arena, o ledgertest.Offer) {
 		a.Open(o)
 		a.race(attempt(o), sale(o)).want("completed")

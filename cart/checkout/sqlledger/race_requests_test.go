@@ -40,7 +40,7 @@ func describe(result string, err error) string {
 	switch {
 	case err == nil:
 		return result
-	case errors.Is(err, checkout.ErrErased):
+	case errors.Is(err, checkout.ErrErased), errors.Is(err, checkout.ErrCheckoutErased):
 		return erased
 	case errors.Is(err, checkout.ErrNotFound):
 		return notFound

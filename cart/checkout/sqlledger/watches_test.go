@@ -42,6 +42,14 @@ func (s shop) retryWatched(o ledgertest.Offer) {
 	s.startWatched(o)
 }
 
+// sellLatest completes an offer with its latest attempt.
+func (s shop) sellLatest(o ledgertest.Offer) checkout.Head {
+	s.Helper()
+	o.Sale.Attempt = s.Get(o).Attempts.Started
+	head, _ := s.Sell(o)
+	return head
+}
+
 // leaseWatches leases all watches that are due, in the order of their attempts.
 func (s shop) leaseWatches(now time.Time) []watch.Lease {
 	s.Helper()
@@ -249,8 +257,9 @@ func TestSaleEndsItsWatch(t *testing.T) {
 		s.wantWatches("after a restart", o, "pay 1, live", "pay 2", "pay 3, live, hash")
 
 		byBackEnd := s.watched(ledgertest.Fresh(""))
+		s.FailPayment(byBackEnd, 1)
 		s.Sell(byBackEnd)
-		s.wantWatches("after a sale that names no attempt", byBackEnd, "pay 1")
+		s.wantWatches("after a sale that names no attempt", byBackEnd, "pay 1, live, hash")
 
 		byOlderRelease := s.watched(ledgertest.Fresh(""))
 		s.query(sqlledger.Args{"id": byOlderRelease.Row.ID[:]}, "UPDATE cartd_ledger_checkouts SET state = 'completed' WHERE id = @id")
@@ -333,7 +342,7 @@ func TestErasureOfWatches(t *testing.T) {
 		s.FailPayment(unsold, 2)
 		pending, sold := s.watched(ledgertest.Fresh("ann")), s.watched(ledgertest.Fresh("ann"))
 		s.retryWatched(sold)
-		s.Sell(sold)
+		s.sellLatest(sold)
 		single, kept := s.watched(ledgertest.Fresh("bob")), s.watched(ledgertest.Fresh("bob"))
 
 		s.Erase("ann")
@@ -370,9 +379,9 @@ func TestPurgeOfWatches(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
 		s := open(t)
 		old, soldLate := s.watched(ledgertest.Fresh("")), s.watched(ledgertest.Fresh(""))
-		s.Sell(old)
+		s.sellLatest(old)
 		soldLate.Sale.Now = soldLate.Sale.Now.Add(24 * time.Hour)
-		s.Sell(soldLate)
+		s.sellLatest(soldLate)
 		s.purgeAll(time.Now().Add(checkout.Retention + time.Hour))
 		s.wantWatches("of a purged checkout", old)
 		s.wantWatches("of a checkout that remains", soldLate, "pay 1")
@@ -391,7 +400,7 @@ func TestJoinOfWatches(t *testing.T) {
 		backup.Equal("watches that are due at once", len(backup.leaseWatches(erased.Sale.Now)), 3)
 
 		live.startWatched(pending) // adds the reference
-		live.Sell(sold)
+		live.sellLatest(sold)
 		live.Erase("ann")
 		live.join(backup)
 		backup.join(live)

@@ -99,7 +99,7 @@ func TestStaffCompleteADebit(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o := n.startDebit()
 		w.skip(10 * day)
-		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "by hand"))
+		must(w.staff.CompleteAttempt(w.t.Context(), o.id, backEnd, "by hand", 1))
 		w.wantState(o, "completed: completed")
 	})
 }
