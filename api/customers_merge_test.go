@@ -227,16 +227,18 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	m.buy(purged.path, "purged@shop.example", purged.credentials...)
 	m = m.afterPurge(t)
 	paying := m.paying(m.guestAt("paying@shop.example", "High Road"))
+	unpaid := m.priced(m.guestAt("unpaid@shop.example", "Low Road"))
 
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, dataDir)
 	m.wantLink("old", "")
 	m.do("DELETE", purged.path, "", m.admin...).want(404).wantErasure("queued")
 	m.do("DELETE", paying.path, "", m.admin...).want(204).wantErasure("queued")
+	m.do("DELETE", unpaid.path, "", m.admin...).want(204).wantErasure("queued")
 
 	m.restart(m.ledger, dataDir)
 	m.export("new").wantContains("ann@")
 	m.flushQueues()
-	m.do("GET", checkoutsRoute, "", m.admin...).wantOmits("purged@", "paying@")
+	m.do("GET", checkoutsRoute, "", m.admin...).wantContains("paying@").wantOmits("purged@", "unpaid@")
 	if left := must(os.ReadDir(dataDir)); len(left) > 0 {
 		t.Errorf("the finished work left %v", left)
 	}

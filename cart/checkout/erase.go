@@ -26,8 +26,8 @@ const (
 // ledger's data is erased through the store's durable queue or its next review, or when a back end repeats the request, even
 // though that request reports the cart as not found.
 //
-// If the caller is a shopper, the ledgers of package sqlledger keep the data while a checkout of the cart has a pending
-// payment or an undelivered checkout.completed event, or is open after a failed attempt.
+// The ledgers of package sqlledger keep the data while a checkout of the cart has a pending payment
+// or an undelivered checkout.completed event, or is open after a failed attempt.
 //
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {
@@ -53,14 +53,11 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	case erased:
 		return reached, s.enqueue(&s.deletions, q.Cart), err
 	case mayBePurged && s.ledger.erasesCheckouts:
-		found, failure := s.erasePurged(ctx, q.Cart)
-		switch {
-		case failure != nil:
-			return reached, s.enqueue(&s.purgedErasures, q.Cart), err
-		case found:
-			return reached, Erased, err
+		effect, failure := s.erasePurged(ctx, q.Cart)
+		if failure != nil {
+			effect = s.enqueue(&s.purgedErasures, q.Cart)
 		}
-		return reached, NothingFound, err
+		return reached, effect, err
 	}
 	return reached, "", err
 }
@@ -83,17 +80,13 @@ func (s *Service) warnNotErased(id rules.ID, reason string) {
 // flushErasures sends the queued erasures and merges to the ledger. After an error, the unsent ones stay queued.
 func (s *Service) flushErasures(ctx context.Context) error {
 	defer func() { s.logUnsaved(errors.Join(s.erasures.trim(), s.purgedErasures.trim())) }()
-	for ids := range slices.Chunk(s.erasures.waiting(), batchSize) {
-		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
-			return err
+	for _, queue := range []*retryQueue[rules.ID]{&s.erasures, &s.deletions} {
+		for ids := range slices.Chunk(queue.waiting(), batchSize) {
+			if _, err := s.eraseDeleted(ctx, ids); err != nil {
+				return err
+			}
+			queue.drop(ids...)
 		}
-		s.erasures.drop(ids...)
-	}
-	for ids := range slices.Chunk(s.deletions.waiting(), batchSize) {
-		if _, err := s.eraseDeleted(ctx, ids); err != nil {
-			return err
-		}
-		s.deletions.drop(ids...)
 	}
 	for _, id := range s.purgedErasures.waiting() {
 		if _, err := s.erasePurged(ctx, id); err != nil {
@@ -104,7 +97,7 @@ func (s *Service) flushErasures(ctx context.Context) error {
 	return s.flushMerges(ctx)
 }
 
-// deferringEraser is an optional interface of a [Ledger]. Without it, a shopper who deletes a cart can remove the address
+// deferringEraser is an optional interface of a [Ledger]. Without it, the deletion of a cart can remove the address
 // from an order that the shop has not received yet.
 type deferringEraser interface {
 	// EraseDeleted is like [Ledger.Erase] without a customer, but defers the erasure of a guest cart while one of its
@@ -113,8 +106,7 @@ type deferringEraser interface {
 	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error)
 }
 
-// eraseDeleted erases carts that a shopper may have deleted from the ledger, and returns those whose erasure is deferred.
-// Background jobs use it for all erased carts, because a tombstone does not record who erased the cart.
+// eraseDeleted erases deleted carts from the ledger, and returns those whose erasure is deferred.
 func (s *Service) eraseDeleted(ctx context.Context, ids []rules.ID) (deferred []rules.ID, err error) {
 	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
 		deferred, err = s.ledger.EraseDeleted(ctx, ids, s.earliestNow())
@@ -239,13 +231,22 @@ func (r Row) OptionsErased() bool {
 	return decode(r.Goods, new(goods), &extension) == nil && extension.OptionsErased
 }
 
-// erasePurged removes the personal data of a guest cart that the store no longer has, and reports whether the ledger
-// knows that cart. It erases the checkouts one by one, and not the cart: the id may be a customer's, and be used again.
-func (s *Service) erasePurged(ctx context.Context, id rules.ID) (found bool, err error) {
+// erasePurged removes the personal data of a guest cart that the store no longer has. Unless an order may still need that
+// data, it erases the checkouts one by one, and not the cart: the id may be a customer's, and be used again.
+func (s *Service) erasePurged(ctx context.Context, id rules.ID) (Erasure, error) {
 	all, err := s.listAll(ctx, Query{Cart: id})
 	if err != nil {
-		return false, err
+		return "", err
 	}
+
+	if slices.ContainsFunc(all, mayBeGuestOrder) {
+		deferred, err := s.eraseDeleted(ctx, []rules.ID{id})
+		if len(deferred) > 0 {
+			return Queued, err
+		}
+		return Erased, err
+	}
+
 	var ids []ID
 	for _, c := range all {
 		if _, ofCustomer := s.markerOf(c); !ofCustomer {
@@ -253,11 +254,24 @@ func (s *Service) erasePurged(ctx context.Context, id rules.ID) (found bool, err
 		}
 	}
 	if err := s.eraseCheckouts(ctx, ids); err != nil {
-		return false, err
+		return "", err
 	}
+
+	var hadReminder bool
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
-		found, err = s.ledger.EraseAbandoned(ctx, id)
+		hadReminder, err = s.ledger.EraseAbandoned(ctx, id)
 		return err
 	})
-	return found || len(ids) > 0, err
+	if hadReminder || len(ids) > 0 {
+		return Erased, err
+	}
+	return NothingFound, err
+}
+
+// mayBeGuestOrder reports whether c is a guest's checkout that is sold or has had a payment attempt. An erased checkout
+// does not count, because it may have been a customer's.
+func mayBeGuestOrder(c *Checkout) bool {
+	ofGuest := c.Customer == "" && !c.erased
+	mayBePaid := c.State == Completed || c.Attempts.Started > 0
+	return ofGuest && mayBePaid
 }

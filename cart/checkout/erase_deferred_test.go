@@ -7,6 +7,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
+	"cartd/internal/engine/privacy"
 	"cartd/internal/testutil"
 )
 
@@ -57,19 +59,49 @@ func TestShoppersDeletionKeepsTheOrderUntilTheShopHasIt(t *testing.T) {
 	}
 }
 
-func TestBackEndsErasureDoesNotWait(t *testing.T) {
+func TestBackEndsDeletionKeepsTheOrderUntilTheShopHasIt(t *testing.T) {
+	for name, purged := range map[string]bool{"stored cart": false, "purged cart": true} {
+		t.Run(name, func(t *testing.T) {
+			r, l := newRegionOnSQLite(t, new(erasureQueue))
+			paying, sold, unpaid := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
+			payingID, soldID, unpaidID := r.open(paying), r.open(sold), r.open(unpaid)
+			must(r.pay(payingID))
+			must(r.complete(soldID))
+			if purged {
+				r.restart(func() { clear(r.database) })
+			}
+
+			for _, h := range []owner{paying, sold, unpaid} {
+				r.erase(h.cart, backEnd)
+			}
+			r.w.sleep(2 * time.Second)
+			equal(t, "a pending payment keeps the email", r.hasEmail(payingID), true)
+			equal(t, "an undelivered order keeps the email", r.hasEmail(soldID), true)
+			equal(t, "a checkout without a payment keeps the email", r.hasEmail(unpaidID), false)
+			equal(t, "paying for the erased checkout", reason(r.pay(unpaidID)), checkout.Closed)
+
+			must(0, l.Discard(t.Context(), "checkout_completed_"+soldID.String()))
+			r.w.sleep(time.Minute)
+			if purged { // the store's queue has no entry for the cart
+				must(l.Purge(t.Context(), r.Now(), 100))
+			}
+			r.w.sleep(time.Minute)
+			equal(t, "the email is kept after the webhook", r.hasEmail(soldID), false)
+			equal(t, "the payment still keeps the email", r.hasEmail(payingID), true)
+		})
+	}
+}
+
+func TestErasureOfAPersonDoesNotWait(t *testing.T) {
 	r, _ := newRegionOnSQLite(t, new(erasureQueue))
-	direct, deleted := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
-	ids := []checkout.ID{r.open(direct), r.open(deleted)}
-	for _, id := range ids {
-		must(r.pay(id))
-	}
-	r.erase(deleted.cart, deleted.access)
-	r.w.sleep(time.Minute)
-	r.erase(direct.cart, backEnd)
-	r.erase(deleted.cart, backEnd)
+	h := r.guest(add("A", 1), giveEmail)
+	id := r.open(h)
+	must(r.pay(id))
+	r.erase(h.cart, backEnd)
 	r.w.sleep(2 * time.Second)
-	for _, id := range ids {
-		equal(t, "the email is kept", r.hasEmail(id), false)
-	}
+
+	must(0, r.Privacy().Erase(r.ctx, privacy.IDs{Carts: []rules.ID{h.cart}}))
+	equal(t, "the email is kept", r.hasEmail(id), false)
+	equal(t, "repeating the start of the payment", must(r.pay(id)).Attempt, 1)
+	equal(t, "completing", reason(r.complete(id)), "")
 }

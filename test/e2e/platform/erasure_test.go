@@ -104,7 +104,8 @@ func TestErasureHoldsAtTheOtherInstance(t *testing.T) {
 	t.Parallel()
 	p := startPair(t)
 	guest, customer, kept := p.guest("gwendolyn"), p.customer("ermengarde"), p.customer("konstantina")
-	for s, path := range map[*person]string{guest: guest.carts[0].Path(), customer: harness.CustomerPath(customer.name)} {
+	guestPath := "/v1/guests?email=" + guest.name + "@example.com" // the deletion of a cart would wait for its order's webhook
+	for s, path := range map[*person]string{guest: guestPath, customer: harness.CustomerPath(customer.name)} {
 		last := s.carts[len(s.carts)-1]
 		stopWriting := harness.Repeat(func() bool {
 			_, err := p.b.Call("POST", last.Path()+"/line-items", harness.OneTee, last.As...)
