@@ -35,7 +35,7 @@ func (s *Server) timeoutOf(r *http.Request) time.Duration {
 	return timeout
 }
 
-// shopWait returns how long r may wait for the shop's endpoints to quote a cart or to take a payment, or 0 if it does not.
+// shopWait returns how long r may wait for the shop's endpoints to quote a cart, check a checkout or take a payment, or 0.
 func (s *Server) shopWait(r *http.Request) time.Duration {
 	switch e := endpointOf(r); {
 	case s.quotes != nil && e.needs(theShop):

@@ -121,7 +121,7 @@ var endpoints = []endpoint{
 	},
 	{method: "GET", pattern: checkoutRoute, audience: holdersOrStaff, waitsFor: theLedger, since: rules.WireCustomers},
 	{
-		method: "POST", pattern: completeRoute, audience: storefront, waitsFor: theLedger, body: jsonBody,
+		method: "POST", pattern: completeRoute, audience: storefront, waitsFor: theLedger | theShop, body: jsonBody,
 		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
 	},
 	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers},
@@ -135,7 +135,7 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment, audience: storefront,
-		waitsFor: theLedger, since: rules.WireSelling,
+		waitsFor: theLedger | theShop, since: rules.WireSelling,
 	},
 	{
 		method: "PATCH", pattern: paymentRoute, handle: (*Server).updatePayment, audience: storefront,

@@ -85,8 +85,8 @@ func TestLoweredLimitAppliesToNewPayments(t *testing.T) {
 	m.limit(0)
 	m.pay(started).want(200)
 	m.complete(started, `{"attempt":1}`).want(200)
-	m.complete(withoutAttempt, "").want(200)
-	m.wantUsage("sku:A", 2, 1)
+	m.complete(withoutAttempt, "").wantProblem(409, "hold-unavailable", "")
+	m.wantUsage("sku:A", 1, 1)
 }
 
 func TestAllLinesOfASKUCount(t *testing.T) {

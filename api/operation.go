@@ -33,7 +33,7 @@ type dependencies uint8
 
 const (
 	theLedger   dependencies = 1 << iota
-	theShop                  // its catalog and quote endpoints, to quote a cart
+	theShop                  // its catalog and quote endpoints, to quote a cart or to check a checkout again
 	theCatalog               // to price an add
 	thePayments              // the shop's payment endpoint
 )

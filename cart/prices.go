@@ -77,19 +77,6 @@ func (p Prices) Supply(currency, sku string) rules.Supply { return p.catalogs.Su
 // SalesLimits iterates over the sales limits of the products file; see [rules.Catalogue.SalesLimits].
 func (p Prices) SalesLimits() iter.Seq2[string, int64] { return p.catalogs.File.SalesLimits() }
 
-// KnownSalesLimit returns the sales limit of an item, if it has one in the products file or in a fresh listing. A stale listing
-// may predate a restock.
-func (p Prices) KnownSalesLimit(currency string, item rules.Item) (limit int64, known bool) {
-	if p.live == nil || !p.live.Covers(item.SKU) {
-		return p.catalogs.File.SalesLimit(item.SKU)
-	}
-	listing, freshness := p.live.pricing.live.Cached(currency, item)
-	if freshness != Fresh || listing.Quantities.SalesLimit == nil {
-		return 0, false
-	}
-	return *listing.Quantities.SalesLimit, true
-}
-
 // LimitedSKUs returns a page of the products file's limited SKUs; see [rules.Catalogue.LimitedSKUs].
 func (p Prices) LimitedSKUs(after string, n int) []string {
 	return p.catalogs.File.LimitedSKUs(after, n)

@@ -82,6 +82,7 @@ type Checkout struct {
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	handoff         string    // the cart's handoff.Claims at the opening
+	catalogPriced   []int     // the indexes of the lines that had the catalog's price at the opening
 	optionsErased   bool
 	erased          bool
 	claim           rules.Claim

@@ -37,7 +37,9 @@ const refundMargin = 5 * time.Minute
 // paid, and an error with the reason [Closed] if the checkout was canceled, has another order id, or expired more than
 // [LatePayment] ago. The sale stands even if the cart cannot be cleared immediately; [Service.Run] clears it later.
 //
-// If the checkout has a pending payment attempt, the sale is attributed to that attempt.
+// If the checkout has a pending payment attempt, the sale is attributed to that attempt. If that attempt is managed, the
+// error is a [PaymentPendingError] instead. Without a pending attempt, the sale must meet the catalog's current sales limits,
+// and the reason is [Closed] if a product has got its limit since the opening.
 func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string) (*Checkout, error) {
 	return s.CompleteAttempt(ctx, id, a, orderID, 0)
 }
@@ -94,11 +96,17 @@ func (s *Service) complete(ctx context.Context, c *Checkout, orderID string, att
 // sell asks the ledger to complete c. Unless it returns an error, c is then completed or, if a cancellation came first,
 // canceled. It fails if a competing checkout was completed first or is being paid, or if c is too old.
 func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt int) (err error) {
-	sale := c.sale(s.now())
-	sale.OrderID, sale.Attempt, sale.Watched = orderID, attempt, len(c.Watches) > 0
-	if err := c.checkAge(attempt, sale.Now); err != nil {
+	if err := c.checkAge(attempt, s.now()); err != nil {
 		return err
 	}
+	holds, err := s.holdsForSale(ctx, c, attempt)
+	if err != nil {
+		return err
+	}
+
+	sale := c.sale(s.now())
+	sale.OrderID, sale.Attempt, sale.Watched = orderID, attempt, len(c.Watches) > 0
+	sale.Holds = holds
 	var head Head
 	var soldBy ID
 	recordSale := s.quotes.BeginSale(c.Holds)

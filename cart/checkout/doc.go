@@ -33,6 +33,9 @@
 // competing checkouts fail with a [PaymentPendingError], and this one is certain to complete. [Service.FailPayment]
 // ends an attempt. So do a completion, a back end's cancellation, and the end of the period for late payments.
 //
+// Before an attempt starts, [Service.CheckAttempt] compares the offer with the catalog again, for withdrawn products and
+// sales limits. An attempt that has started is never checked again.
+//
 // An attempt that a node starts through the shop's payment endpoint also has a watch. Package
 // cartd/internal/engine/payment drives such attempts.
 //

@@ -61,6 +61,7 @@ type region struct {
 	options     checkout.Options
 	database    database
 	purgeTimers []byte
+	keepPrices  bool
 	queue       *erasureQueue                         // nil if the store has no review queues
 	wrapLedger  func(checkout.Ledger) checkout.Ledger // may be nil
 }
@@ -113,6 +114,7 @@ func (r *region) boot() {
 		Store: db, Shared: true, Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
+		KeepPrices:  r.keepPrices,
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 		GuestErased: func(ctx context.Context, id rules.ID) error { return p.EraseCart(ctx, id) },
 		ForgettingGuests: func(ctx context.Context, customerCart *rules.State, guests []rules.ID) ([]rules.ID, error) {

@@ -142,6 +142,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*draft, error) {
 	d.Head = Head{ID: ID(rules.NewID()), Cart: q.Cart, State: Open, CreatedAt: now, ExpiresAt: now.Add(s.ttl).Truncate(time.Millisecond)}
 	d.Customer, _ = rules.CustomerOf(state)
 	d.handoff = handoff.Claims(state)
+	d.catalogPriced = catalogPricedLines(&d.view)
 	d.ShippingAddress, d.BillingAddress = ifPresent(d.view.ShippingAddress()), ifPresent(d.view.BillingAddress())
 	d.ShippingOption = ifPresent(d.view.ShippingOption())
 	return d, nil

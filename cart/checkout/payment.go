@@ -44,15 +44,26 @@ var (
 // [ErrNotFound].
 //
 // It returns a [ConflictError] if a competing checkout was completed, a [PaymentPendingError] if one is being paid,
-// an error with the reason [Closed] if the checkout is not open, and one with the reason "hold-unavailable" if a hold
-// does not fit.
+// an error with the reason [Closed] if the checkout is not open or fails [Service.CheckAttempt], and one with the reason
+// "hold-unavailable" if a hold does not fit.
 func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Checkout, started bool, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.getForPayment(ctx, id, a)
 	if err != nil {
 		return nil, false, err
 	}
-	started, err = s.startPayment(ctx, c, c.sale(s.now()))
+	if c.Pending(s.now()) {
+		return c, false, nil
+	}
+
+	holds, err := s.checkAttempt(ctx, c)
+	if err != nil {
+		return nil, false, err
+	}
+
+	sale := c.sale(s.now())
+	sale.Holds = holds
+	started, err = s.startPayment(ctx, c, sale)
 	if err != nil {
 		return nil, false, err
 	}
@@ -64,7 +75,6 @@ func (s *Service) startPayment(ctx context.Context, c *Checkout, sale Sale) (sta
 	if _, priced := c.Total(); !priced {
 		return false, errNoTotal
 	}
-	sale.Holds = s.quotes.WithCurrentLimits(sale.Holds, &c.Offer)
 	var result Reserved
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
 		result, err = s.ledger.StartPayment(ctx, sale)

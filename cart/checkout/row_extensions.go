@@ -24,6 +24,7 @@ type goodsExtension struct {
 	Holds          []storedHold       `msgpack:"holds,omitempty"`
 	Selected       bool               `msgpack:"selected,omitempty"`
 	Handoff        string             `msgpack:"handoff,omitempty"`
+	CatalogPriced  []int              `msgpack:"catalog_priced,omitempty"`
 }
 
 type personalExtension struct {
@@ -71,7 +72,10 @@ type (
 )
 
 func (c *Checkout) extensions() (goodsExtension, personalExtension) {
-	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected, Handoff: c.handoff}
+	g := goodsExtension{
+		ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected, Handoff: c.handoff,
+		CatalogPriced: c.catalogPriced,
+	}
 	p := personalExtension{ShippingAddress: (*storedAddress)(c.ShippingAddress), BillingAddress: (*storedAddress)(c.BillingAddress)}
 	for _, a := range c.Adjustments {
 		g.Adjustments = append(g.Adjustments, storeAdjustment(a))
@@ -90,6 +94,7 @@ func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
 	c.optionsErased = g.OptionsErased
 	c.Selected = g.Selected
 	c.handoff = g.Handoff
+	c.catalogPriced = g.CatalogPriced
 	c.claim.Lines = c.selection()
 	for _, a := range g.Adjustments {
 		c.Adjustments = append(c.Adjustments, loadAdjustment(a))

@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/engine/hold"
 	"cartd/internal/engine/watch"
 )
 
@@ -44,10 +45,12 @@ func (s *Service) Lookup(ctx context.Context, id ID, a cart.Access) (_ *Checkout
 	return s.get(ctx, id, a)
 }
 
-// StartWatched is like [Service.StartPayment], and gives the new attempt a watch in the same transaction.
-func (s *Service) StartWatched(ctx context.Context, c *Checkout, fieldsHash string) (started bool, err error) {
+// StartWatched is like [Service.StartPayment], and gives the new attempt a watch in the same transaction. holds is the
+// result of [Service.CheckAttempt].
+func (s *Service) StartWatched(ctx context.Context, c *Checkout, holds []hold.Hold, fieldsHash string) (started bool, err error) {
 	defer s.counts.countOutcome(&err)
 	sale := c.sale(s.now())
+	sale.Holds = holds
 	sale.Watched, sale.FieldsHash = true, fieldsHash
 	started, err = s.startPayment(ctx, c, sale)
 	if started {

@@ -1,8 +1,6 @@
 package quote
 
 import (
-	"slices"
-
 	"cartd/cart/rules"
 	"cartd/internal/engine/hold"
 )
@@ -28,27 +26,6 @@ func allHolds(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) (hold
 		}
 	}
 	return append(holds, own...)
-}
-
-// WithCurrentLimits returns the holds of an offer with the limits that the catalog has lowered since. It does not call the shop,
-// or modify holds.
-func (s *Service) WithCurrentLimits(holds []hold.Hold, offer *rules.Offer) []hold.Hold {
-	if len(holds) == 0 {
-		return holds
-	}
-	current := slices.Clone(holds)
-	prices := s.pricer.Prices()
-	for _, line := range offer.Lines {
-		limit, known := prices.KnownSalesLimit(offer.Currency, rules.Item{SKU: line.SKU, Options: line.Options})
-		if !known {
-			continue
-		}
-		key := hold.HashOf(hold.SKUKey(line.SKU))
-		if i := slices.IndexFunc(current, func(h hold.Hold) bool { return h.Hash == key }); i >= 0 {
-			current[i].Limit = min(current[i].Limit, limit)
-		}
-	}
-	return current
 }
 
 // coversUnconfirmedLimits reports whether the shop's own holds include all lines whose sales limit the catalog has not

@@ -41,7 +41,8 @@ type world struct {
 	carts    *cart.Service
 	staff    *checkout.Service // reaches the ledger without delays or faults
 	provider *provider
-	ahead    atomic.Int64 // added to all clocks, so that a test can skip days
+	products atomic.Pointer[rules.Catalogue] // nil if the shop has no products file
+	ahead    atomic.Int64                    // added to all clocks, so that a test can skip days
 	tasks    sync.WaitGroup
 
 	mu    sync.Mutex
@@ -54,7 +55,7 @@ type world struct {
 func newWorld(t *testing.T, ttl time.Duration) *world {
 	w := &world{t: t, began: time.Now(), ttl: ttl, dir: t.TempDir(), provider: newProvider(), route: prompt}
 	w.ledger = must(sqlite.Open(t.Context(), w.dir, sqlledger.Options{}))
-	w.carts = cart.New(cart.Options{Store: new(memoryStore)})
+	w.carts = cart.New(cart.Options{Store: new(memoryStore), Catalogue: w.products.Load})
 	w.staff = checkout.New(checkout.Options{Carts: skewedCarts{w.carts, w, clock{}}, Ledger: w.ledger, TTL: ttl})
 	t.Cleanup(func() {
 		w.killAll()

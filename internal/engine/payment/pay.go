@@ -9,6 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/engine/hold"
 	"cartd/internal/engine/watch"
 )
 
@@ -46,7 +47,10 @@ type Request struct {
 }
 
 // Pay starts a payment. If the checkout's pending payment has the same fields, Pay checks that one instead. It cancels a pending
-// payment with other fields, or of another checkout of the cart.
+// payment with other fields, or of another checkout of the cart, but not for an attempt that would be refused.
+//
+// If [checkout.Service.CheckAttempt] refuses the checkout, the outcome is [Closed]. While the page of its payment with other
+// fields is open, Pay returns the refusal as an error instead, because that payment can still complete the checkout.
 //
 // It returns a [checkout.PaymentPendingError] if a back end's attempt is pending, or if another checkout's payment can no longer
 // be canceled. Other errors are those of [checkout.Service.StartPayment], or have the reason [TooManyAttempts].
@@ -63,6 +67,9 @@ func (s *Service) Pay(ctx context.Context, q Request) (Result, error) {
 	if err == nil {
 		r, err = k.result(ctx)
 	}
+	if p.refused && r.Outcome == Unpaid {
+		r.Outcome, r.Message = Closed, ""
+	}
 	r.Started = p.started
 	return r, err
 }
@@ -72,6 +79,10 @@ type payer struct {
 	*checker
 	request Request
 	started bool
+	refused bool // the checkout can start no attempt, although it may be open
+
+	checked bool        // checkAttempt has succeeded
+	holds   []hold.Hold // for the next attempt; valid if checked
 }
 
 func (p *payer) pay(ctx context.Context) error {
@@ -99,14 +110,43 @@ func (p *payer) checkPending(ctx context.Context, attempt int) error {
 		return &checkout.PaymentPendingError{Checkout: p.id, Attempt: attempt}
 	}
 	purpose := keep
+	var refusal error
 	if !p.request.hasFields(w.FieldsHash) && p.checkout.State == checkout.Open {
-		purpose = replace
 		if err := p.checkLimits(p.checkout.Attempts.Started + 1); err != nil { // do not cancel a payment that cannot be replaced
 			return err
 		}
+		refusal = p.checkReplacement(ctx)
+		if refusal == nil {
+			purpose = replace
+		}
 	}
-	_, err := p.check(ctx, w, purpose)
+
+	if _, err := p.check(ctx, w, purpose); err != nil {
+		return err
+	}
+	if p.isPending(attempt) && p.replies[attempt].State == Open { // after a refusal, the page is for other fields
+		return refusal
+	}
+	return nil
+}
+
+// checkAttempt returns an error if the checkout may not start an attempt. A success lasts for the request, so that a change of
+// the catalog cannot refuse the new payment after the old one was canceled for it.
+func (p *payer) checkAttempt(ctx context.Context) (err error) {
+	if p.checked {
+		return nil
+	}
+	p.holds, err = p.checkouts.CheckAttempt(ctx, p.checkout)
+	p.checked = err == nil
 	return err
+}
+
+// checkReplacement returns an error if a new attempt would be refused even after the pending one had ended.
+func (p *payer) checkReplacement(ctx context.Context) error {
+	if err := p.checkAttempt(ctx); err != nil {
+		return err
+	}
+	return p.checkouts.CheckReplacement(ctx, p.checkout, p.holds)
 }
 
 // checkLimits returns an error if the attempt with the given number may not have a payment.
@@ -133,13 +173,17 @@ func (p *payer) start(ctx context.Context) (again bool, err error) {
 	if err := p.checkLimits(next); err != nil {
 		return false, err
 	}
-	p.started, err = p.checkouts.StartWatched(ctx, p.checkout, p.request.fieldsHash())
+	err = p.checkAttempt(ctx)
+	if err == nil {
+		p.started, err = p.checkouts.StartWatched(ctx, p.checkout, p.holds, p.request.fieldsHash())
+	}
 	if rival, ok := errors.AsType[*checkout.PaymentPendingError](err); ok {
 		err = p.cancelRival(ctx, rival)
 		return err == nil, err
 	}
 	switch {
 	case hasReason(err, checkout.Conflict), hasReason(err, checkout.Closed):
+		p.refused = true
 		return false, nil
 	case err != nil:
 		return false, err
@@ -167,6 +211,9 @@ func (p *payer) cancelRival(ctx context.Context, rival *checkout.PaymentPendingE
 	}
 	k.shopper = p.shopper
 	if w, watched := k.checkout.Watch(rival.Attempt); watched && k.isPending(rival.Attempt) {
+		if err := p.checkReplacement(ctx); err != nil {
+			return err
+		}
 		if _, err := k.check(ctx, w, replace); err != nil {
 			return err
 		}

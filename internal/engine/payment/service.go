@@ -71,7 +71,7 @@ const (
 	ActionRequired Outcome = "action-required" // the shopper must visit Result.URL
 	InProgress     Outcome = "processing"      // any other attempt is pending, or a payment that can still buy is processing
 	Unpaid         Outcome = "unpaid"          // no attempt is pending, and the checkout can be paid
-	Closed         Outcome = "closed"          // the checkout is expired or canceled, or another was sold
+	Closed         Outcome = "closed"          // the checkout is expired, canceled or refused a payment, or another was sold
 )
 
 // Result is the result of a request. Several requests may share its checkout, so callers must not modify it.
