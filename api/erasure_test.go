@@ -51,6 +51,16 @@ func (m *fullShop) afterPurge(t *testing.T, erased ...string) *fullShop {
 	return later
 }
 
+func TestSaleKeepsItsCountryWithoutItsCart(t *testing.T) {
+	m := openFullShop(t)
+	c := m.guestAt("ada@shop.example", "High Road")
+	sale := m.buy(c.path, "ada@shop.example", c.credentials...)
+
+	m.do("DELETE", c.path, "", c.credentials...).want(204)
+	m.flushQueues()
+	m.do("GET", sale, "", m.admin...).wantOmits("High Road", "shipping_address").wantContains(`"country":"DE"`)
+}
+
 func TestErasureOfAPurgedCart(t *testing.T) {
 	m := openFullShop(t)
 	overdue, purged := m.cartScene(), m.cartScene()

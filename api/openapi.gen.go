@@ -323,8 +323,8 @@ type CartState string
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
 // Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
-// are set.
+// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
+// only if they are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
@@ -334,7 +334,12 @@ type Checkout struct {
 	BillingAddress *Address   `json:"billing_address,omitempty"`
 	CartID         string     `json:"cart_id"`
 	CompletedAt    *time.Time `json:"completed_at"`
-	CreatedAt      time.Time  `json:"created_at"`
+
+	// Country The country of the shipping address, or else of the billing address. It remains after an erasure.
+	//
+	// Example: DE
+	Country   *string   `json:"country,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// CustomerID The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.
 	CustomerID    *string  `json:"customer_id"`
@@ -1207,8 +1212,8 @@ type PaymentResult struct {
 	// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 	//
 	// Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-	// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
-	// are set.
+	// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
+	// only if they are set.
 	Checkout Checkout `json:"checkout"`
 
 	// Message The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional.
@@ -1219,7 +1224,8 @@ type PaymentResult struct {
 	// - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
 	//   attempt has ended. Call `settle` again in a few seconds.
 	// - `unpaid`: no payment is pending, and the checkout can be paid.
-	// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+	// - `closed`: the checkout is expired or canceled, another checkout of the cart was sold, or `pay` can start no
+	//   payment for it.
 	Status PaymentResultStatus `json:"status"`
 
 	// URL The provider's page. Present only with `action-required`.
@@ -1233,7 +1239,8 @@ type PaymentResult struct {
 //   - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
 //     attempt has ended. Call `settle` again in a few seconds.
 //   - `unpaid`: no payment is pending, and the checkout can be paid.
-//   - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+//   - `closed`: the checkout is expired or canceled, another checkout of the cart was sold, or `pay` can start no
+//     payment for it.
 type PaymentResultStatus string
 
 // PaymentState The state of a payment attempt.

@@ -266,12 +266,11 @@ paths:
         too.
 
         Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-        open checkout can still be completed.
+        open checkout can still be completed, but can then start no payment attempt.
 
-        If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended and no
-        further attempt can start. A
-        completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
-        `Bearer` key waits for neither.
+        A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
+        completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
+        at once, erase the guest or the checkout.
 
         Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
         longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -1090,8 +1089,9 @@ paths:
         Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
         because a browser cannot be trusted to confirm a payment.
 
-        If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-        never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+        If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+        never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+        `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 
         Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
         charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -1099,7 +1099,8 @@ paths:
 
         If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
         `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-        `checkout-closed`.
+        `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+        since the opening, the response is 409 `checkout-closed`; open a new checkout.
 
         After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
         return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -1228,6 +1229,10 @@ paths:
         longer be canceled. It is 409 `hold-unavailable` if a hold does not fit. It is 429 once the checkout has had 10
         payments or 50 attempts; cancel it then, and open another.
 
+        No payment starts if the checkout has been erased, or if a product has been withdrawn or has got a sales limit since
+        the opening. The `status` is then `closed`. A pending payment is not canceled for such a request: while its page is
+        open, other `fields` get 409 `checkout-closed`.
+
         The response can take 25 seconds.
       parameters:
         - $ref: '#/components/parameters/RequestID'
@@ -1313,6 +1318,9 @@ paths:
 
         The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
         409 `hold-unavailable`, no attempt starts, and the checkout stays open.
+
+        The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn or has got
+        a sales limit since the opening. Open a new checkout then.
 
         Requires an API key with the `storefront` scope.
       security:
@@ -2650,7 +2658,8 @@ components:
         - `hold-unavailable`: a limited product, code or other hold does not fit. The problem names the `line_item_id` or
           `discount_code`, and says how much is `available` and whether `payments_pending` are the cause.
         - `checkout-closed`: the checkout's state does not allow the request. For example, it was canceled, it expired
-          more than 7 days ago, or it was completed with a different `order_id` or `attempt`.
+          more than 7 days ago, it was completed with a different `order_id` or `attempt`, or a product has been withdrawn
+          or limited since it was opened.
       headers:
         Cart-Context: {$ref: '#/components/headers/CartContext'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -3642,8 +3651,8 @@ components:
         A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 
         Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-        `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
-        are set.
+        `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
+        only if they are set.
       type: object
       required:
         - id
@@ -3681,6 +3690,10 @@ components:
         email: {type: string, nullable: true}
         shipping_address: {$ref: '#/components/schemas/Address'}
         billing_address: {$ref: '#/components/schemas/Address'}
+        country:
+          description: The country of the shipping address, or else of the billing address. It remains after an erasure.
+          type: string
+          example: DE
         shipping_option: {description: The `id` of the shipping option that the shopper chose., type: string}
         metadata: {$ref: '#/components/schemas/Metadata'}
         total_quantity: {type: integer, format: int64, minimum: 1}
@@ -3915,7 +3928,8 @@ components:
             - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
               attempt has ended. Call `settle` again in a few seconds.
             - `unpaid`: no payment is pending, and the checkout can be paid.
-            - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+            - `closed`: the checkout is expired or canceled, another checkout of the cart was sold, or `pay` can start no
+              payment for it.
           type: string
           enum: [completed, action-required, processing, unpaid, closed]
         url: {description: "The provider's page. Present only with `action-required`.", type: string, example: 'https://pay.example/cs_1'}

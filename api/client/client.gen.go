@@ -334,8 +334,8 @@ type CartState string
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
 // Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
-// are set.
+// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
+// only if they are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
@@ -345,7 +345,12 @@ type Checkout struct {
 	BillingAddress *Address   `json:"billing_address,omitempty"`
 	CartID         string     `json:"cart_id"`
 	CompletedAt    *time.Time `json:"completed_at"`
-	CreatedAt      time.Time  `json:"created_at"`
+
+	// Country The country of the shipping address, or else of the billing address. It remains after an erasure.
+	//
+	// Example: DE
+	Country   *string   `json:"country,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// CustomerID The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.
 	CustomerID    *string  `json:"customer_id"`
@@ -1218,8 +1223,8 @@ type PaymentResult struct {
 	// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 	//
 	// Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-	// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
-	// are set.
+	// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
+	// only if they are set.
 	Checkout Checkout `json:"checkout"`
 
 	// Message The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional.
@@ -1230,7 +1235,8 @@ type PaymentResult struct {
 	// - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
 	//   attempt has ended. Call `settle` again in a few seconds.
 	// - `unpaid`: no payment is pending, and the checkout can be paid.
-	// - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+	// - `closed`: the checkout is expired or canceled, another checkout of the cart was sold, or `pay` can start no
+	//   payment for it.
 	Status PaymentResultStatus `json:"status"`
 
 	// URL The provider's page. Present only with `action-required`.
@@ -1244,7 +1250,8 @@ type PaymentResult struct {
 //   - `processing`: a payment is pending, or the provider is processing one that can still complete the checkout, although its
 //     attempt has ended. Call `settle` again in a few seconds.
 //   - `unpaid`: no payment is pending, and the checkout can be paid.
-//   - `closed`: the checkout is expired or canceled, or another checkout of the cart was sold.
+//   - `closed`: the checkout is expired or canceled, another checkout of the cart was sold, or `pay` can start no
+//     payment for it.
 type PaymentResultStatus string
 
 // PaymentState The state of a payment attempt.
@@ -1866,12 +1873,11 @@ type ClientInterface interface {
 	// too.
 	//
 	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-	// open checkout can still be completed.
+	// open checkout can still be completed, but can then start no payment attempt.
 	//
-	// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended and no
-	// further attempt can start. A
-	// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
-	// `Bearer` key waits for neither.
+	// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
+	// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
+	// at once, erase the guest or the checkout.
 	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -2145,8 +2151,9 @@ type ClientInterface interface {
 	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 	// because a browser cannot be trusted to confirm a payment.
 	//
-	// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-	// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+	// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+	// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+	// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 	//
 	// Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 	// charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -2154,7 +2161,8 @@ type ClientInterface interface {
 	//
 	// If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 	// `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-	// `checkout-closed`.
+	// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+	// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 	//
 	// After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 	// return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -2170,8 +2178,9 @@ type ClientInterface interface {
 	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 	// because a browser cannot be trusted to confirm a payment.
 	//
-	// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-	// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+	// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+	// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+	// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 	//
 	// Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 	// charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -2179,7 +2188,8 @@ type ClientInterface interface {
 	//
 	// If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 	// `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-	// `checkout-closed`.
+	// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+	// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 	//
 	// After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 	// return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -2392,12 +2402,11 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // too.
 //
 // Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-// open checkout can still be completed.
+// open checkout can still be completed, but can then start no payment attempt.
 //
-// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended and no
-// further attempt can start. A
-// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
-// `Bearer` key waits for neither.
+// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
+// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
+// at once, erase the guest or the checkout.
 //
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -2881,8 +2890,9 @@ func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqE
 // Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 // because a browser cannot be trusted to confirm a payment.
 //
-// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 //
 // Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 // charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -2890,7 +2900,8 @@ func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqE
 //
 // If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 // `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-// `checkout-closed`.
+// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 //
 // After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 // return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -2916,8 +2927,9 @@ func (c *Client) CompleteCheckoutWithBody(ctx context.Context, checkoutID Checko
 // Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 // because a browser cannot be trusted to confirm a payment.
 //
-// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 //
 // Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 // charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -2925,7 +2937,8 @@ func (c *Client) CompleteCheckoutWithBody(ctx context.Context, checkoutID Checko
 //
 // If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 // `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-// `checkout-closed`.
+// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 //
 // After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 // return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -4459,12 +4472,11 @@ type ClientWithResponsesInterface interface {
 	// too.
 	//
 	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-	// open checkout can still be completed.
+	// open checkout can still be completed, but can then start no payment attempt.
 	//
-	// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended and no
-	// further attempt can start. A
-	// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
-	// `Bearer` key waits for neither.
+	// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
+	// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
+	// at once, erase the guest or the checkout.
 	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -4764,8 +4776,9 @@ type ClientWithResponsesInterface interface {
 	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 	// because a browser cannot be trusted to confirm a payment.
 	//
-	// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-	// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+	// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+	// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+	// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 	//
 	// Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 	// charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -4773,7 +4786,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 	// `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-	// `checkout-closed`.
+	// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+	// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 	//
 	// After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 	// return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -4789,8 +4803,9 @@ type ClientWithResponsesInterface interface {
 	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 	// because a browser cannot be trusted to confirm a payment.
 	//
-	// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-	// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+	// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+	// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+	// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 	//
 	// Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 	// charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -4798,7 +4813,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 	// `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-	// `checkout-closed`.
+	// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+	// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 	//
 	// After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 	// return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -5597,12 +5613,11 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // too.
 //
 // Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-// open checkout can still be completed.
+// open checkout can still be completed, but can then start no payment attempt.
 //
-// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended and no
-// further attempt can start. A
-// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
-// `Bearer` key waits for neither.
+// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
+// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
+// at once, erase the guest or the checkout.
 //
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -6028,8 +6043,9 @@ func (c *ClientWithResponses) CancelCheckoutWithResponse(ctx context.Context, ch
 // Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 // because a browser cannot be trusted to confirm a payment.
 //
-// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 //
 // Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 // charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -6037,7 +6053,8 @@ func (c *ClientWithResponses) CancelCheckoutWithResponse(ctx context.Context, ch
 //
 // If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 // `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-// `checkout-closed`.
+// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 //
 // After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 // return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if
@@ -6059,8 +6076,9 @@ func (c *ClientWithResponses) CompleteCheckoutWithBodyWithResponse(ctx context.C
 // Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
 // because a browser cannot be trusted to confirm a payment.
 //
-// If you started a payment attempt, send its number as `attempt`. Completing a checkout with a pending attempt is
-// never rejected. If another attempt has already completed it, the response is 409; refund this payment.
+// If you started a payment attempt, send its number as `attempt`. A completion that names the pending attempt is
+// never rejected. If another attempt has already completed it, the response is 409; refund this payment. While a
+// `managed` attempt is pending, a completion without `attempt` gets 409 `payment-pending`.
 //
 // Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
 // charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
@@ -6068,7 +6086,8 @@ func (c *ClientWithResponses) CompleteCheckoutWithBodyWithResponse(ctx context.C
 //
 // If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
 // `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
-// `checkout-closed`.
+// `checkout-closed`. Without any attempt, the catalog's current sales limits apply. If a product has got its limit
+// since the opening, the response is 409 `checkout-closed`; open a new checkout.
 //
 // After a 503, retry: the sale is recorded only once. If you sent `attempt`, a rejection says in `refund` whether to
 // return the money. After a `checkout-closed` without that field, retrieve the checkout, and release the payment only if

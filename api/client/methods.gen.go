@@ -312,6 +312,10 @@ func (r PayCheckoutResponse) StatusCode() int { return r.HTTPResponse.StatusCode
 // longer be canceled. It is 409 `hold-unavailable` if a hold does not fit. It is 429 once the checkout has had 10
 // payments or 50 attempts; cancel it then, and open another.
 //
+// No payment starts if the checkout has been erased, or if a product has been withdrawn or has got a sales limit since
+// the opening. The `status` is then `closed`. A pending payment is not canceled for such a request: while its page is
+// open, other `fields` get 409 `checkout-closed`.
+//
 // The response can take 25 seconds.
 //
 // Takes any type of body and a specified content type.
@@ -366,6 +370,9 @@ func (r StartPaymentResponse) StatusCode() int { return r.HTTPResponse.StatusCod
 //
 // The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
 // 409 `hold-unavailable`, no attempt starts, and the checkout stays open.
+//
+// The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn or has got
+// a sales limit since the opening. Open a new checkout then.
 //
 // Requires an API key with the `storefront` scope.
 //

@@ -1,6 +1,7 @@
 package checkout
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -83,6 +84,7 @@ type Checkout struct {
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	handoff         string    // the cart's handoff.Claims at the opening
 	catalogPriced   []int     // the indexes of the lines that had the catalog's price at the opening
+	country         string    // see Checkout.Country; an erasure keeps it
 	optionsErased   bool
 	erased          bool
 	claim           rules.Claim
@@ -91,6 +93,15 @@ type Checkout struct {
 
 // Erased reports whether the checkout's personal data has been erased.
 func (c *Checkout) Erased() bool { return c.erased }
+
+// Country returns the country of the shipping address, or else of the billing address, or "" if there was neither. An erasure
+// keeps it, because a shop reports its taxes by country.
+func (c *Checkout) Country() string {
+	if address := cmp.Or(c.ShippingAddress, c.BillingAddress); address != nil {
+		return address.Country
+	}
+	return c.country
+}
 
 // Total returns the amount to charge, in minor units: the subtotal plus the adjustments that are not included in the
 // prices. It reports false if a line has no price, or the amount overflows.

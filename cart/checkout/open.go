@@ -144,6 +144,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*draft, error) {
 	d.handoff = handoff.Claims(state)
 	d.catalogPriced = catalogPricedLines(&d.view)
 	d.ShippingAddress, d.BillingAddress = ifPresent(d.view.ShippingAddress()), ifPresent(d.view.BillingAddress())
+	d.country = d.Country()
 	d.ShippingOption = ifPresent(d.view.ShippingOption())
 	return d, nil
 }

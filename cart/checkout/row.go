@@ -150,6 +150,7 @@ func (c *Checkout) digest() Hash {
 	// A checkout without extensions has the same digest in every release.
 	g, p := c.extensions()
 	p.PrivateMetadata = nil
+	g.Country = ""        // the addresses have it
 	g.CatalogPriced = nil // it depends on the line order, and the claim's terms already have a back end's prices
 	for i := range g.Holds {
 		g.Holds[i].Line = rules.LineID{} // the first line of a SKU depends on the line order

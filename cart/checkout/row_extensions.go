@@ -25,6 +25,7 @@ type goodsExtension struct {
 	Selected       bool               `msgpack:"selected,omitempty"`
 	Handoff        string             `msgpack:"handoff,omitempty"`
 	CatalogPriced  []int              `msgpack:"catalog_priced,omitempty"`
+	Country        string             `msgpack:"country,omitempty"`
 }
 
 type personalExtension struct {
@@ -74,7 +75,7 @@ type (
 func (c *Checkout) extensions() (goodsExtension, personalExtension) {
 	g := goodsExtension{
 		ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased, Selected: c.Selected, Handoff: c.handoff,
-		CatalogPriced: c.catalogPriced,
+		CatalogPriced: c.catalogPriced, Country: c.country,
 	}
 	p := personalExtension{ShippingAddress: (*storedAddress)(c.ShippingAddress), BillingAddress: (*storedAddress)(c.BillingAddress)}
 	for _, a := range c.Adjustments {
@@ -95,6 +96,7 @@ func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
 	c.Selected = g.Selected
 	c.handoff = g.Handoff
 	c.catalogPriced = g.CatalogPriced
+	c.country = g.Country
 	c.claim.Lines = c.selection()
 	for _, a := range g.Adjustments {
 		c.Adjustments = append(c.Adjustments, loadAdjustment(a))

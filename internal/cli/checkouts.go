@@ -168,7 +168,7 @@ func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
 		{"payment_attempt", attempt},
 		{"payment_state", textCell(string(payment.State))},
 		{"payment_reference", textCell(orEmpty(payment.Reference))},
-		{"country", textCell(address.Country)},
+		{"country", textCell(cmp.Or(address.Country, orEmpty(c.Country)))},
 	} {
 		header, record = append(header, column[0]), append(record, column[1])
 	}

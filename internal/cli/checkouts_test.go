@@ -93,6 +93,7 @@ func TestCSVCountry(t *testing.T) {
 	for want, checkout := range map[string]*api.Checkout{
 		",DE\n": {BillingAddress: billing, ShippingAddress: &api.Address{Country: "DE"}},
 		",AT\n": {BillingAddress: billing},
+		",FR\n": {Country: new("FR")},
 	} {
 		var out strings.Builder
 		const withHeader = false
