@@ -498,7 +498,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} sees a node that uses a different ledger"
-          description: "Checkouts cannot be opened or completed until all nodes have the same --ledger-url. Carts are not affected."
+          description: "Checkouts cannot be opened or completed until all nodes use the same ledger on the same server. Carts are not affected."
           runbook_url: docs/operations.md#checkout-is-unavailable
 
       - alert: CartdLedgerCopied

@@ -267,6 +267,7 @@ func TestRunbookRareMessages(t *testing.T) {
 			"until all regions have reported their ledger", "comparing all carts once",
 			"a standalone node shares the database with a running region",
 		},
+		"internal/node":             {"the ledger has two primaries"},
 		"internal/node/customerkey": {"two different customer keys have both created carts", "is not the key that created the customer carts"},
 		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
 		"cart/internal/purge":       {"unusually many carts have expired", "delaying the purge to spare carts"},
