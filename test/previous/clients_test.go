@@ -38,10 +38,19 @@ func TestGoClient(t *testing.T) {
 	}
 }
 
+// upgradeSteps lists the changes that "Action needed" in the changelog requires of the nodes that a release's client tests start.
+var upgradeSteps = map[released.Release][]edit{
+	released.Eleventh: {
+		{"clients/js/test/hosted-payments.test.js", "startCartd(", "startCartd(`--webhook-url=http://127.0.0.1:${server.address().port}`, "},
+	},
+}
+
 // TestJavaScriptClient runs the tests of the release's JavaScript client against this build's node.
 func TestJavaScriptClient(t *testing.T) {
 	cartd, _ := harness.Build(t)
-	client := buildClient(t, patientRelease(t))
+	root := patientRelease(t)
+	applyEdits(t, root, upgradeSteps[released.Latest()])
+	client := buildClient(t, root)
 
 	// The tests import the package from an application. Installing it in its own directory gives it the dependencies of
 	// its lock file, whereas the release's script would take the newest ones.
