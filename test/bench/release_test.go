@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
+
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
@@ -70,23 +72,47 @@ func startRegionOf(b *testing.B, program string) system {
 
 // alternate runs one round on two new systems, kills them, and returns the CPU time per request of each in µs.
 func alternate(b *testing.B, do call, first, second system) (perRequest [2]float64) {
-	systems := [2]system{first, second}
-	var loads [2]load
-	for i, s := range systems {
-		loads[i] = load{tb: b, targets: targetsOf(s.nodes...)}
-		loads[i].prepare(benchCarts)
+	p := newPair(b, first, second)
+	defer p.kill()
+	return p.cpuPerRequest(do)
+}
+
+// pair is two systems that get their load in turns.
+type pair struct {
+	b       *testing.B
+	systems [2]system
+	loads   [2]load
+}
+
+// newPair creates the carts of two new systems.
+func newPair(b *testing.B, first, second system) *pair {
+	p := &pair{b: b, systems: [2]system{first, second}}
+	for i, s := range p.systems {
+		p.loads[i] = load{tb: b, targets: targetsOf(s.nodes...)}
+		p.loads[i].prepare(benchCarts)
 	}
+	return p
+}
+
+func (p *pair) kill() {
+	for _, s := range p.systems {
+		s.kill(p.b)
+	}
+}
+
+// cpuPerRequest returns the CPU time per request of each system at its maximum rate, in µs.
+func (p *pair) cpuPerRequest(do call) (perRequest [2]float64) {
 	takeTurns := func() (completed [2]int64) {
 		for range turnsPerRound {
-			for i := range systems {
-				completed[i] += loads[i].closedLoop(do, time.Second).completed
+			for i := range p.systems {
+				completed[i] += p.loads[i].closedLoop(do, time.Second).completed
 			}
 		}
 		return completed
 	}
 	cpuSeconds := func() (seconds [2]float64) {
-		for i := range systems {
-			nodes, stores := systems[i].cpu(b)
+		for i, s := range p.systems {
+			nodes, stores := s.cpu(p.b)
 			seconds[i] = nodes + stores
 		}
 		return seconds
@@ -97,9 +123,27 @@ func alternate(b *testing.B, do call, first, second system) (perRequest [2]float
 	before := cpuSeconds()
 	completed := takeTurns()
 	after := cpuSeconds()
-	for i := range systems {
+	for i := range p.systems {
 		perRequest[i] = (after[i] - before[i]) * 1e6 / float64(completed[i])
-		systems[i].kill(b)
 	}
 	return perRequest
+}
+
+// latencies returns the latencies of each system at benchRate.
+func (p *pair) latencies(do call) (all [2]*hdrhistogram.Histogram) {
+	for _, s := range p.systems {
+		awaitSaved(s.nodes)
+	}
+
+	for range turnsPerRound {
+		for i := range p.systems {
+			turn := p.loads[i].openLoop(do, benchRate, time.Second).latencies
+			if all[i] == nil {
+				all[i] = turn
+			} else {
+				all[i].Merge(turn)
+			}
+		}
+	}
+	return all
 }
