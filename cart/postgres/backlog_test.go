@@ -57,34 +57,21 @@ type upsertTracer struct {
 }
 
 func (w *upsertTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	w.count(q.SQL, q.Args)
-	return ctx
-}
-
-func (w *upsertTracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, b pgx.TraceBatchStartData) context.Context {
-	for _, q := range b.Batch.QueuedQueries {
-		w.count(q.SQL, q.Arguments)
-	}
-	return ctx
-}
-
-func (w *upsertTracer) count(sql string, args []any) {
-	if sql != upsert && sql != upsertLabeled {
-		return
+	if q.SQL != upsert && q.SQL != upsertLabeled {
+		return ctx
 	}
 	size := 0
-	for _, state := range args[2].([][]byte) {
+	for _, state := range q.Args[2].([][]byte) {
 		size += len(state)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.statements++
 	w.largest = max(w.largest, size)
+	return ctx
 }
 
-func (*upsertTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)     {}
-func (*upsertTracer) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
-func (*upsertTracer) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
+func (w *upsertTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // TestBacklogOfLargeCarts checks that a backlog of large carts after an outage is saved in statements that are small
 // enough not to time out.

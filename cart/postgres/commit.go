@@ -42,7 +42,10 @@ const (
 		hourly = excluded.hourly, filed_at = excluded.filed_at`
 	setSnapshot = `ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
 		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
-	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " + isSynchronous + " AS synchronous"
+
+	// ifUnchanged also makes the commit durable, so that the most frequent write needs no second statement.
+	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " +
+		"(" + selectDurableCommit + ") IS NOT NULL AND " + isSynchronous + " AS synchronous"
 
 	// insertFragments inserts fragments. A damaged fragment with the same key is overwritten with the intact one.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)

@@ -1,7 +1,7 @@
 package postgres
 
 // DurableCommit is an SQL expression that makes the current transaction's commit wait for the server's disk. Every transaction
-// that writes must evaluate it first.
+// that writes must evaluate it, before any statement that chooses another level on purpose.
 //
 // It raises synchronous_commit from off to local, the weakest durable level. A higher one would make the commit wait for a
 // standby that the server's other clients do without, and which may be gone. Any other level is set to itself, so that a

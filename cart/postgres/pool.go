@@ -167,11 +167,13 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 	return p.queryFor(ctx, p.use, sql, args...)
 }
 
-// queryFor is like Query, but takes the statement's purpose instead of assuming the pool's.
+// queryFor is like Query, but takes the statement's purpose instead of assuming the pool's. It adds [DurableCommit] to a
+// write that does not contain it.
 func (p *pool) queryFor(ctx context.Context, use purpose, sql string, args ...any) (pgx.Rows, error) {
+	makeDurable := use == forWriting && !strings.Contains(sql, DurableCommit)
 	return withConnection(p, func() (pgx.Rows, error) {
 		pooled := p.pooled.Load()
-		if !pooled && use == forReading {
+		if !pooled && !makeDurable {
 			return p.Pool.Query(ctx, sql, args...)
 		}
 
@@ -180,7 +182,7 @@ func (p *pool) queryFor(ctx context.Context, use purpose, sql string, args ...an
 		if pooled {
 			b.Queue(setForTransaction, p.settings.names, p.settings.values)
 		}
-		if use == forWriting {
+		if makeDurable {
 			b.Queue(selectDurableCommit)
 		}
 		b.Queue(sql, args...)
@@ -190,7 +192,7 @@ func (p *pool) queryFor(ctx context.Context, use purpose, sql string, args ...an
 		if pooled {
 			err = p.checkPooled(results.QueryRow())
 		}
-		if err == nil && use == forWriting {
+		if err == nil && makeDurable {
 			_, err = results.Exec()
 		}
 		var rows pgx.Rows
