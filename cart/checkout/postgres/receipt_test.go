@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ func TestLostReceipt(t *testing.T) {
 				peer.await("the peer has a receipt", func() bool { return peer.audit().Found.Receipt != "" })
 				saved = peer.l.Expected()
 			})
+			execute(t, server.URL, "CREATE DATABASE backup_"+remedy+" TEMPLATE "+remedy)
 			execute(t, url, truncateAll)
 
 			n := open(t, url, audited)
@@ -36,7 +38,8 @@ func TestLostReceipt(t *testing.T) {
 			case "reinsert":
 				open(t, url, seller)
 			case "restore":
-				_, err = n.l.Join(t.Context(), n.l)
+				backup := open(t, strings.Replace(url, "/"+remedy, "/backup_"+remedy, 1), Options{ReadOnly: true})
+				_, err = n.l.Join(t.Context(), backup.l)
 			case "accept":
 				_, err = n.l.Accept(t.Context(), time.Now())
 			}

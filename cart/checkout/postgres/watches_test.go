@@ -131,6 +131,7 @@ func TestWatchesDoNotDeadlock(t *testing.T) {
 		ctx, o := t.Context(), n.watched(ledgertest.Fresh("ann"))
 		n.FailPayment(o, 1)
 		n.StartPayment(o)
+		o.Sale.Attempt = 2
 		var all sync.WaitGroup
 		all.Go(func() { n.Sell(o) })
 		all.Go(func() { n.Check(n.l.RestartWatches(ctx, o.Row.ID, []int{1, 2}, o.Sale.Now)) })
@@ -201,6 +202,7 @@ func TestWatchesSurviveAFailover(t *testing.T) {
 	standby := primary.Standby(t)
 	standby.Stop(t)
 	paying, sold := seller.watched(ledgertest.Fresh("")), seller.watched(ledgertest.Fresh(""))
+	sold.Sale.Attempt = 1
 	seller.Sell(sold)
 	follower := open(t, primary.Either(standby), Options{Lag: time.Hour})
 	follower.await("both checkouts are retained", func() bool { return follower.stats().Retained == 2 })
@@ -215,6 +217,7 @@ func TestWatchesAreSaved(t *testing.T) {
 	var paying, sold ledgertest.Offer
 	opts := runAndStop(t, url, func(n node) {
 		paying, sold = n.watched(ledgertest.Fresh("")), n.watched(ledgertest.Fresh(""))
+		sold.Sale.Attempt = 1
 		n.Sell(sold)
 	})
 	execute(t, url, truncateAll+", cartd_ledger_watches")
