@@ -38,8 +38,8 @@ var errLimitUnknown = &rules.Error{
 // Such a product has had a limit. A SKU that is among holds has its limit from there.
 func (s *Service) checkUnknownLimits(ctx context.Context, skus []string, holds []hold.Hold) error {
 	skus = slices.DeleteFunc(slices.Clone(skus), func(sku string) bool {
-		key := hold.SKUKey(sku)
-		return slices.ContainsFunc(holds, func(h hold.Hold) bool { return h.Key == key })
+		hash := hold.HashOf(hold.SKUKey(sku))
+		return slices.ContainsFunc(holds, func(h hold.Hold) bool { return h.Hash == hash })
 	})
 	if len(skus) == 0 {
 		return nil

@@ -8,7 +8,8 @@ import (
 )
 
 // withFirstSpellings returns holds, followed by a copy of each whose SKU is a later spelling of a limited product. The copy
-// has the key of the first spelling, so that all spellings draw on one count.
+// has the key of the first spelling, so that all spellings draw on one count. The original is renamed, because a shop books the
+// quantity of each product's hold.
 func withFirstSpellings(holds []hold.Hold, check *rules.PriceCheck) []hold.Hold {
 	if len(check.FirstSpellings) == 0 {
 		return holds
@@ -19,8 +20,9 @@ func withFirstSpellings(holds []hold.Hold, check *rules.PriceCheck) []hold.Hold 
 	}
 
 	all := slices.Clone(holds)
-	for _, h := range holds {
+	for i, h := range holds {
 		if key, found := firstKeys[h.Key]; found {
+			all[i] = h.AsSpelling()
 			h.Key = key
 			all = append(all, h)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 )
 
@@ -64,7 +65,7 @@ func TestSpellingsOfOneProductShareItsLimit(t *testing.T) {
 			first := spellings[0]
 			wantKeys(t, quotes, first, "sku:"+first)
 			for _, other := range spellings[1:] {
-				wantKeys(t, quotes, other, "sku:"+other+" sku:"+first)
+				wantKeys(t, quotes, other, "spelling:"+other+" sku:"+first)
 			}
 			wantKeys(t, quotes, first, "sku:"+first)
 
@@ -74,6 +75,24 @@ func TestSpellingsOfOneProductShareItsLimit(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLaterSpellingKeepsItsOwnCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		quotes := quotesWith(t, newShop(t, sellMatching(ignoringCase)).catalog())
+		wantKeys(t, quotes, "shoe", "sku:shoe")
+		q, err := priceCheckout(t, quotes, []rules.Item{item("SHOE")}, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		merged := hold.Merge(q.Holds)
+		for _, key := range []string{"sku:SHOE", "sku:shoe"} {
+			if !slices.ContainsFunc(merged, func(h hold.Hold) bool { return h.Hash == hold.HashOf(key) }) {
+				t.Errorf("the ledger would not count %s: %+v", key, merged)
+			}
+		}
+	})
 }
 
 func TestProductsThatDifferInCaseKeepTheirOwnLimits(t *testing.T) {
@@ -110,7 +129,7 @@ func TestCorrectedEndpointEndsTheSharedLimit(t *testing.T) {
 		shop := newShop(t, sellMatching(ignoringCase))
 		quotes := quotesWith(t, shop.catalog())
 		wantKeys(t, quotes, "shoe", "sku:shoe")
-		wantKeys(t, quotes, "SHOE", "sku:SHOE sku:shoe")
+		wantKeys(t, quotes, "SHOE", "spelling:SHOE sku:shoe")
 
 		shop.use(sellMatching(exactly(map[string]int{"SHOE": 2})))
 		testutil.Sleep(2 * defaultTTL)

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"slices"
+	"strings"
 
 	"cartd/cart/rules"
 )
@@ -46,12 +47,21 @@ const skuPrefix = "sku:"
 // SKUKey returns the key of a product's sales limit.
 func SKUKey(sku string) string { return skuPrefix + rules.CanonicalSKU(sku) }
 
+// AsSpelling returns a product's hold under a key that shops do not take for a product's. The ledger counts it as before.
+func (h Hold) AsSpelling() Hold {
+	h.Hash = HashOf(h.Key)
+	h.Key = "spelling:" + strings.TrimPrefix(h.Key, skuPrefix)
+	return h
+}
+
 // Merge returns one hold for each key in the lists, with its Hash set, sorted by that hash. Entries with the same key are
 // summed, the lowest limit applies, and the first line and code are kept.
 func Merge(lists ...[]Hold) []Hold {
 	all := slices.Concat(lists...)
 	for i := range all {
-		all[i].Hash = HashOf(all[i].Key)
+		if all[i].Hash == (Hash{}) {
+			all[i].Hash = HashOf(all[i].Key)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b Hold) int { return bytes.Compare(a.Hash[:], b.Hash[:]) })
 
