@@ -148,8 +148,9 @@ func TestUpgradeWholeCart(t *testing.T) {
 		for _, a := range []harness.Response{patched, quoted, opened} {
 			body := harness.Decode[map[string]any](t, a)
 			quote, _ := body["quote"].(map[string]any)
-			delete(quote, "id") // both fields are new
+			delete(quote, "id") // these fields are new
 			delete(quote, "subtotal")
+			delete(body, "country")
 			all = append(all, body)
 		}
 		return all

@@ -166,55 +166,70 @@ func (s *initializedShop) checkSettings() {
 // sellAcross leaves purchases at each of their stages, calls restart, and finishes them. Successive requests go to different nodes.
 func (s *initializedShop) sellAcross(restart func()) {
 	s.t.Helper()
-	var filled []harness.HeldCart
-	var opened, paying []purchase
+	var filled, opened, paying []purchase
 	for first := range s.nodes {
 		s.turn = first
 		filled = append(filled, s.fillCart())
 		opened = append(opened, s.openAsGuest(s.fillCart()))
-
-		p := s.openAsGuest(s.fillCart())
-		s.pay(p, "card", 1)
-		paying = append(paying, p)
+		paying = append(paying, s.startPayment(s.openAsGuest(s.fillCart())))
 	}
 
 	restart()
 
-	for first, c := range filled {
+	for first, p := range filled {
 		s.turn = first
-		opened = append(opened, s.openAsGuest(c))
+		opened = append(opened, s.openAsGuest(p))
 	}
 	for _, p := range opened {
-		s.pay(p, "card", 1)
+		paying = append(paying, s.startPayment(p))
 	}
-	for _, p := range slices.Concat(paying, opened) {
+	for _, p := range paying {
 		s.bank.charge(p, 1)
 		s.settle(p)
 		s.sold = append(s.sold, p)
 	}
 }
 
-// fillCart returns a guest's cart with two mugs, an email and an address.
-func (s *initializedShop) fillCart() harness.HeldCart {
+// fillCart begins a guest's purchase with two mugs, an email and an address. It has no checkout yet, and its opening holds
+// the cart's context.
+func (s *initializedShop) fillCart() purchase {
 	s.t.Helper()
 	c := s.node().Guest("EUR")
 	added := s.node().Operate(c, "add", "MUG", 2)
-	s.succeed("PATCH", c.Path(), personalData, slices.Concat(contextOf(added), c.As)...)
-	return c
+	filled := s.succeed("PATCH", c.Path(), personalData, slices.Concat(contextOf(added), c.As)...)
+	return purchase{cart: c, opening: contextOf(filled)}
 }
 
-// openAsGuest opens a checkout for a cart of fillCart, once all nodes show its address.
-func (s *initializedShop) openAsGuest(c harness.HeldCart) purchase {
+// openAsGuest quotes the cart of a purchase from fillCart, and opens a checkout.
+func (s *initializedShop) openAsGuest(p purchase) purchase {
 	s.t.Helper()
-	for _, n := range s.nodes {
-		harness.Await(s.t, "the cart has its address", func() bool {
-			return strings.Contains(string(n.Must("GET", c.Path(), "", c.As...).Body), "Ada Lovelace")
-		})
+	_, headers := s.node().Quote(p.cart, p.opening...)
+	p.id = s.succeed("POST", p.cart.Path()+"/checkout", harness.ExpectedTotal(purchaseTotal), headers...).Cart.ID
+	return p
+}
+
+// startPayment starts the payment of p, and returns the purchase that is being paid. If the latest release ignores the sales
+// limit, its checkouts have no hold, and this build refuses to start their payments. A new checkout there must succeed.
+func (s *initializedShop) startPayment(p purchase) purchase {
+	s.t.Helper()
+	if s.releaseAppliesLimits() {
+		s.pay(p, "card", 1)
+		return p
 	}
 
-	_, headers := s.node().Quote(c)
-	opened := s.succeed("POST", c.Path()+"/checkout", harness.ExpectedTotal(purchaseTotal), headers...)
-	return purchase{id: opened.Cart.ID, cart: c}
+	at := &initializedShop{shop: &shop{t: s.t, nodes: []*harness.Process{s.node()}}}
+	first := at.succeed("POST", p.path()+"/pay", `{"fields":{"method":"card"}}`, p.cart.As...)
+	if harness.Decode[struct{ Status string }](s.t, first).Status == "closed" {
+		s.t.Logf("checkout %s must be opened again", p.id)
+		p = at.openAsGuest(p)
+	}
+
+	at.pay(p, "card", 1)
+	return p
+}
+
+func (s *initializedShop) releaseAppliesLimits() bool {
+	return s.settings["CARTD_PRODUCTS_STOCK"] != ""
 }
 
 // wantAllSold checks that every purchase is an order, and has reached the shop with its total and its address.
@@ -227,8 +242,7 @@ func (s *initializedShop) wantAllSold() {
 		}
 	}
 
-	// Without this setting, the latest release counts no sales.
-	if s.settings["CARTD_PRODUCTS_STOCK"] == "" {
+	if !s.releaseAppliesLimits() {
 		return
 	}
 	limits := s.succeed("GET", "/v1/sales-limits", "", s.Office...)
