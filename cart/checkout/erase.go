@@ -49,7 +49,7 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	case unknown != nil:
 		s.warnNotErased(q.Cart, unknown.Error())
 	case erased && q.Access.Trusted:
-		return reached, s.enqueue(&s.erasures, q.Cart), err
+		return reached, s.enqueue(&s.savedDeletions, q.Cart), err
 	case erased:
 		return reached, s.enqueue(&s.deletions, q.Cart), err
 	case mayBePurged && s.ledger.erasesCheckouts:
@@ -79,8 +79,14 @@ func (s *Service) warnNotErased(id rules.ID, reason string) {
 
 // flushErasures sends the queued erasures and merges to the ledger. After an error, the unsent ones stay queued.
 func (s *Service) flushErasures(ctx context.Context) error {
-	defer func() { s.logUnsaved(errors.Join(s.erasures.trim(), s.purgedErasures.trim())) }()
-	for _, queue := range []*retryQueue[rules.ID]{&s.erasures, &s.deletions} {
+	defer func() { s.logUnsaved(errors.Join(s.erasures.trim(), s.savedDeletions.trim(), s.purgedErasures.trim())) }()
+	for ids := range slices.Chunk(s.erasures.waiting(), batchSize) {
+		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
+			return err
+		}
+		s.erasures.drop(ids...)
+	}
+	for _, queue := range []*retryQueue[rules.ID]{&s.savedDeletions, &s.deletions} {
 		for ids := range slices.Chunk(queue.waiting(), batchSize) {
 			if _, err := s.eraseDeleted(ctx, ids); err != nil {
 				return err
@@ -121,7 +127,7 @@ func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
 	if s.flushErasures(ctx) != nil {
-		for _, id := range slices.Concat(s.erasures.unsaved(), s.deletions.unsaved(), s.purgedErasures.unsaved()) {
+		for _, id := range slices.Concat(s.savedDeletions.unsaved(), s.deletions.unsaved(), s.purgedErasures.unsaved()) {
 			s.warnNotErased(id, "the ledger was unavailable at shutdown")
 		}
 		if len(s.merges.unsaved()) > 0 {

@@ -171,7 +171,12 @@ func (q *retryQueue[T]) replaceFileLocked() error {
 // queues their tombstones.
 func (s *Service) loadQueues(dir string) {
 	path := func(name string) string { return filepath.Join(dir, fmt.Sprintf("cartd-queued-%s.jsonl", name)) }
-	err := errors.Join(s.merges.load(path("merges")), s.erasures.load(path("erasures")), s.purgedErasures.load(path("purged-carts")))
+	err := errors.Join(
+		s.merges.load(path("merges")),
+		s.erasures.load(path("erasures")),
+		s.savedDeletions.load(path("deletions")),
+		s.purgedErasures.load(path("purged-carts")),
+	)
 	if err != nil {
 		s.log.Error("cannot read the queued merges or erasures; fix the file's permissions and restart", "error", err)
 	}

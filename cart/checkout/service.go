@@ -86,7 +86,8 @@ type Service struct {
 
 	cleared        cleared
 	uncleared      map[ID]*uncleared    // used only by poll
-	erasures       retryQueue[rules.ID] // of carts that a back end deleted; unlike deletions, it has a file
+	erasures       retryQueue[rules.ID] // from the file of a release up to 0.11.0, which promised to wait for no order
+	savedDeletions retryQueue[rules.ID] // of carts that a back end deleted
 	deletions      retryQueue[rules.ID] // of carts that a shopper deleted
 	purgedErasures retryQueue[rules.ID] // of carts that have no tombstone
 	merges         retryQueue[privacy.Merge]

@@ -27,6 +27,9 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 		s.nodes = d.run(release.Program(t))
 		for _, step := range changesOf(t, release) {
 			deleted := s.open(s.node().Guest("EUR"), s.BackEnd)
+			if step.to == currentProgram(t) {
+				s.startAttempt(deleted, 1) // only a release's queued erasure, and not the tombstone, reaches a checkout that is being paid
+			}
 			standby := ledger.Standby(t)
 			standby.Promote(t)
 			sold := s.open(s.node().Guest("EUR"), s.BackEnd)
@@ -49,10 +52,6 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 				return a.Status == http.StatusOK && harness.Decode[api.Checkout](t, a).State == api.CheckoutStateCompleted
 			})
 			s.awaitErased(deleted, api.CheckoutStateOpen)
-			harness.Await(t, "the node has finished the queued erasure", func() bool { // the tombstone alone would also erase the checkout
-				files, _ := filepath.Glob(filepath.Join(dir, "cartd-queued-*"))
-				return len(files) == 0
-			})
 		}
 	})
 }

@@ -22,7 +22,7 @@ import (
 var (
 	lastingFiles = []string{"cartd-database.json", "cartd-ledger.json", "cartd-jwks-*.json", "cartd-products.accepted"}
 	pendingFiles = []string{
-		"cartd-unsaved-*", "cartd-sales-*", "cartd-queued-merges.jsonl", "cartd-queued-erasures.jsonl", "cartd-queued-purged-carts.jsonl",
+		"cartd-unsaved-*", "cartd-sales-*", "cartd-queued-merges.jsonl", "cartd-queued-deletions.jsonl", "cartd-queued-purged-carts.jsonl",
 	}
 )
 
