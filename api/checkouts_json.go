@@ -33,11 +33,11 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 	if c.BillingAddress != nil {
 		b = appendAddress(append(b, `,"billing_address":`...), *c.BillingAddress)
 	}
-	if country := c.Country(); country != "" {
-		b = appendString(append(b, `,"country":`...), country)
-	}
 	if c.ShippingOption != nil {
 		b = appendString(append(b, `,"shipping_option":`...), *c.ShippingOption)
+	}
+	if country := c.Country(); country != "" {
+		b = appendString(append(b, `,"country":`...), country)
 	}
 	b = appendPairs(append(b, `,"metadata":`...), eachPair(c.Metadata))
 	if len(c.PrivateMetadata) > 0 {

@@ -38,7 +38,7 @@ func figures(t *testing.T) []figure {
 		{"the server's address, for {a minute}", "cart/checkout/postgres", "diskFullFor"},
 		{"is-in-use) within about {30 s}", "internal/node", "(copyAdvances + 1) * checkPeriod"},
 		{"have been gone for {30 s}", "internal/base/samedb", "RefusalLasts"},
-		{"the fingerprint can be {10 s}", "internal/node", "checkPeriod"},
+		{"the fingerprint can be {10 s}", "internal/node", "saveLedgerFingerprintEvery"},
 		{"makes one every {10 s}", "internal/base/samedb", "SampleEvery"},
 		{"waits up to {5 s}", "internal/node", "remotePeerTimeout"},
 		{"It joins within {15 s}", "gossip", "rejoinEvery"},
