@@ -8,15 +8,15 @@ import (
 	"cartd/cart/rules"
 )
 
-func inStock(price, units int64) rules.Listing {
-	return rules.Listing{ForSale: true, UnitPrice: price, Quantities: rules.QuantityRule{Max: &units}}
+func inStock(units int64) rules.Listing {
+	return rules.Listing{ForSale: true, UnitPrice: 1000, Quantities: rules.QuantityRule{Max: &units}}
 }
 
 func TestOpeningAsksTheCatalogDespiteAFreshListing(t *testing.T) {
 	m := newMugShop(t)
 	h := m.guest(add("MUG", 1))
 	q := m.expecting(h, 1011)
-	m.catalog.Products["MUG"] = inStock(1000, 0)
+	m.catalog.Products["MUG"] = inStock(0)
 	m.conflicts(q, "MUG=1@1000", "1011 quantity_unavailable")
 	m.called("fetch MUG", "display MUG=1@1000")
 
@@ -24,7 +24,7 @@ func TestOpeningAsksTheCatalogDespiteAFreshListing(t *testing.T) {
 	m.conflicts(q, "MUG=1@1000", "1011 quantity_unavailable") // from the cache
 
 	m.catalog.During = nil
-	m.catalog.Products["MUG"] = inStock(1000, 1)
+	m.catalog.Products["MUG"] = inStock(1)
 	equal(t, "back in stock", reason(m.Open(m.ctx, q)), "")
 }
 
@@ -33,7 +33,7 @@ func TestOpeningUsesWhatAFailedLookupHasCached(t *testing.T) {
 	m := newMugShop(t)
 	h := m.guest(add("MUG", 1), add("TEA", 1))
 	q := m.expecting(h, 1522)
-	m.catalog.Products["MUG"] = inStock(1000, 0)
+	m.catalog.Products["MUG"] = inStock(0)
 	m.catalog.During = func(ctx context.Context) error {
 		m.catalog.During = nil
 		must(m.catalog.Fetch(ctx, "EUR", []rules.Item{{SKU: "MUG"}}))

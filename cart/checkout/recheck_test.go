@@ -116,7 +116,7 @@ func TestAttemptAsksTheCatalogEndpoint(t *testing.T) {
 	}{
 		"withdrawn":       {want: checkout.Closed},
 		"newly limited":   {listing: limited, want: checkout.Closed},
-		"sold out":        {listing: inStock(1000, 0)},
+		"sold out":        {listing: inStock(0)},
 		"more expensive":  {listing: shoptest.At(2000)},
 		"catalog is down": {down: true},
 	} {
