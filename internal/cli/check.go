@@ -41,7 +41,7 @@ func checkCommand(environ []string) *cobra.Command {
 			"Before starting a node, use --offline: a node runs well without the shop.\n" +
 			"A sample with a sales limit is also looked up in another case, which the endpoint must not list.\n\n" +
 			"This command opens no port and changes nothing, so it can run beside a node with the same settings. It reads the\n" +
-			"stores only if the data directory was last used with the other kind of store. It creates no payment and sends no\n" +
+			"stores only to compare them with what earlier nodes left in the data directory. It creates no payment and sends no\n" +
 			"webhook. Standard error lists the parts that were not tested.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -56,6 +56,9 @@ func checkCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			if err := node.CheckStore(cmd.Context(), c.node()); err != nil {
+				return usageError{err}
+			}
+			if err := node.CheckDatabaseFingerprint(cmd.Context(), c.node()); err != nil {
 				return usageError{err}
 			}
 			warnAboutPayments(cmd.ErrOrStderr(), c.node())

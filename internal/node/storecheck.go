@@ -22,15 +22,21 @@ import (
 const storeCheckTimeout = 10 * time.Second
 
 // CheckStore returns an error if the data directory has the carts or sales of one kind of store, and c selects the other kind,
-// which has none. Such a node would open an empty shop. CheckStore changes nothing, and reports no error for a store that it
-// cannot read.
-//
-// The directory shows which kind was used last: a node on PostgreSQL retires the SQLite store, and opening that store, as a
-// restore does, removes the mark.
+// which has none. Such a node would open an empty shop. It also returns one if a leftover file would make the node mark a shared
+// ledger as incomplete. CheckStore changes nothing, and reports no error for a store that it cannot read.
 func CheckStore(ctx context.Context, c Config) error {
 	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
 
+	if err := c.checkMove(ctx); err != nil {
+		return err
+	}
+	return c.checkLedgerFingerprint(ctx)
+}
+
+// checkMove tells from the directory which kind of store was used last: a node on PostgreSQL retires the SQLite store, and
+// opening that store, as a restore does, removes the mark.
+func (c *Config) checkMove(ctx context.Context) error {
 	lastOnSQLite := sqlite.Exists(c.DataDir) && !sqlite.Retired(c.DataDir)
 	switch {
 	case lastOnSQLite && c.DatabaseURL != "":

@@ -187,6 +187,19 @@ func (l *Ledger) Incomplete(ctx context.Context) (bool, error) {
 	return len(asMarks(rows).missing()) > 0, err
 }
 
+// ReplacesUnnoticed reports whether f describes another ledger, whose checkouts [Ledger.Audit] would newly mark as missing from
+// this one. It never writes.
+func (l *Ledger) ReplacesUnnoticed(ctx context.Context, f Fingerprint) (bool, error) {
+	var t Transaction
+	c := t.addComparison(f)
+	if err := l.db.Run(ctx, t); err != nil {
+		return false, err
+	}
+
+	_, marking := c.missing(time.Now())
+	return f.ID != c.ledgerID() && len(marking) > 0, nil
+}
+
 // Accept records that the checkouts lost so far will not be restored, including losses that no node has noticed yet. It reports
 // whether any were marked as missing.
 func (l *Ledger) Accept(ctx context.Context, now time.Time) (wasIncomplete bool, err error) {

@@ -117,6 +117,11 @@ func TestForeignDataDirectory(t *testing.T) {
 	live.Create(1)
 
 	file := filepath.Join(dir, "cartd-database.json")
+	code, _, stderr := harness.Cartd(t, "check", "--database-url", url, "--data-dir", dir)
+	if code != 2 || !strings.Contains(stderr, file) {
+		t.Errorf("cartd check exits with %d and %q, want 2 and the file's name", code, stderr)
+	}
+
 	for range 2 { // the problem must persist across a restart
 		p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
 		if ready := p.ReadyStatus(); ready != http.StatusServiceUnavailable || !hasFinding(p, file) {
