@@ -55,9 +55,10 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 		t.Fatalf("cartd audit exited with %d, want 0 and 3 of 20 carts repaired", code)
 	}
 	for _, m := range eu {
-		if _, output := cartd(m, "status", "--all"); !strings.Contains(output, "(20 carts, 3 repaired)") || !strings.Contains(output, "by change log; us current") {
-			t.Error("the status does not show the audit and the pull")
-		}
+		harness.Await(t, "the status shows the audit and the pull", func() bool { // the pull can be behind for a moment
+			_, output := cartd(m, "status", "--all")
+			return strings.Contains(output, "(20 carts, 3 repaired)") && strings.Contains(output, "by change log; us current")
+		})
 		if last := m.Debug().Audit.Last; last == nil || last.Repaired != 3 {
 			t.Errorf("a node reports the last pass as %+v, want 3 carts repaired", last)
 		}
