@@ -1,6 +1,7 @@
 package sqlledger_test
 
 import (
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -138,11 +139,16 @@ func TestDeletionRacingWithAPayment(t *testing.T) {
 		s.Open(o)
 		var deferred bool
 		var started checkout.Reserved
+		var err error
 		var racers sync.WaitGroup
 		racers.Go(func() { deferred = s.delete(o, 0) })
-		racers.Go(func() { started = s.StartPayment(o) })
+		racers.Go(func() { started, err = s.l.StartPayment(s.Context(), o.Sale) })
 		racers.Wait()
-		s.Equal("an attempt started", started.Started, true)
+
+		if deferred || !errors.Is(err, checkout.ErrCheckoutErased) {
+			s.Check(err)
+		}
+		s.Equal("an attempt started", started.Started, deferred)
 		s.Equal("personal data", s.hasPersonalData(o), deferred)
 	}
 }

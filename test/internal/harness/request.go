@@ -186,6 +186,11 @@ func NeverRead(dialer *net.Dialer, address string) (net.Conn, error) {
 func Expect(t testing.TB, status int, at *Process, method, path, body string, headers ...string) (a Response) {
 	t.Helper()
 	headers = append([]string{"Idempotency-Key", rand.Text()}, headers...)
+	defer func() {
+		if a.Status == http.StatusServiceUnavailable {
+			t.Logf("the last response to %s %s was %s", method, path, a.Body)
+		}
+	}()
 	Await(t, method+" "+path+" is served", func() bool {
 		var err error
 		a, err = at.Call(method, path, body, headers...)
