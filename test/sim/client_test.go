@@ -222,6 +222,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		return
 	}
 	w.count["acknowledged"]++
+	arrived.abandoned = ctx.Err() != nil
 	if q.kind == toErase {
 		w.trace("%s %s acknowledged: erased", n.name(), q.session)
 		s.erased = true

@@ -52,6 +52,7 @@ type arrival struct {
 	at               time.Duration
 	losses           int // the value of world.losses
 	prefersOtherZone bool
+	abandoned        bool // the caller has gone, and so never sees the response
 }
 
 // confirmed checks a write that was acknowledged.

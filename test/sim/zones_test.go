@@ -62,7 +62,8 @@ func (w *world) keptPreference(n *node, q *request, arrived arrival) bool {
 	prefers := arrived.prefersOtherZone && n.core.PrefersOtherZone()
 	hasDatabase := w.plan.shared && n.service.Stalled() == nil
 	reachable := hasDatabase || n.core.ReachesOtherZone()
-	return q.want == store.Default && prefers && reachable && w.now-arrived.at < zonePatience
+	awaited := !arrived.abandoned && w.now-arrived.at < zonePatience
+	return q.want == store.Default && prefers && reachable && awaited
 }
 
 // inTwoZones checks that a write that n has acknowledged would survive the loss of n's zone, together with its predecessors, if it
