@@ -1,7 +1,9 @@
 package postgres
 
+import "strings"
+
 // DurableCommit is an SQL expression that makes the current transaction's commit wait for the server's disk. Every transaction
-// that writes must evaluate it, before any statement that chooses another level on purpose.
+// that writes must evaluate it, unless it chooses another level on purpose.
 //
 // It raises synchronous_commit from off to local, the weakest durable level. A higher one would make the commit wait for a
 // standby that the server's other clients do without, and which may be gone. Any other level is set to itself, so that a
@@ -12,3 +14,8 @@ package postgres
 const DurableCommit = "set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), TRUE)"
 
 const selectDurableCommit = "SELECT " + DurableCommit
+
+// choosesCommitLevel reports whether a statement makes its own commit durable.
+func choosesCommitLevel(sql string) bool {
+	return strings.Contains(sql, DurableCommit) || strings.Contains(sql, skipStandby)
+}

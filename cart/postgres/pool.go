@@ -168,9 +168,9 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 }
 
 // queryFor is like Query, but takes the statement's purpose instead of assuming the pool's. It adds [DurableCommit] to a
-// write that does not contain it.
+// write that chooses no level itself.
 func (p *pool) queryFor(ctx context.Context, use purpose, sql string, args ...any) (pgx.Rows, error) {
-	makeDurable := use == forWriting && !strings.Contains(sql, DurableCommit)
+	makeDurable := use == forWriting && !choosesCommitLevel(sql)
 	return withConnection(p, func() (pgx.Rows, error) {
 		pooled := p.pooled.Load()
 		if !pooled && !makeDurable {
