@@ -52,3 +52,9 @@ func checkUnlocked(name string) error {
 	}
 	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), f.Close())
 }
+
+// unlockFile releases the lock of lockFile, and closes the file. Closing alone is not enough, because a child process shares the
+// lock between its fork and its exec.
+func unlockFile(f *os.File) error {
+	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())
+}

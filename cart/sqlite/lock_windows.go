@@ -44,3 +44,6 @@ func checkUnlocked(name string) error {
 	}
 	return f.Close()
 }
+
+// unlockFile releases the lock of lockFile, and closes the file.
+func unlockFile(f *os.File) error { return f.Close() }

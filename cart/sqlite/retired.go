@@ -21,7 +21,7 @@ func Retire(dir string) error {
 		err = errors.Join(err, f.Sync())
 	}
 	if f != nil {
-		err = errors.Join(err, f.Close())
+		err = errors.Join(err, unlockFile(f))
 	}
 	if err != nil {
 		return fmt.Errorf("sqlite: retire %s: %w", dir, err)
