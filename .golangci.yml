@@ -32,7 +32,8 @@ linters:
           list-mode: strict
           files:
             - ${config-path}/internal/base/**
-            - ${config-path}/migrations/**
+            - ${config-path}/migrations/*.go
+            - "!${config-path}/internal/base/pg/**"
             - "!$test"
           allow:
             - $gostd
@@ -41,6 +42,15 @@ linters:
             - github.com/vmihailenco/msgpack/v5
             - golang.org/x/sys/unix
             - golang.org/x/text
+        pg:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/base/pg/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/base
+            - github.com/jackc/pgx/v5
         crdt:
           list-mode: strict
           files:
@@ -50,7 +60,7 @@ linters:
             - $gostd
             - cartd/internal/base/pack$
             - github.com/vmihailenco/msgpack/v5
-        # The programs in internal import the engine, and never the reverse.
+        # The programs in internal import the engine. Of internal, the engine imports only base.
         engine:
           list-mode: lax
           files:
@@ -58,12 +68,11 @@ linters:
             - ${config-path}/cart/**
             - ${config-path}/crdt/**
             - ${config-path}/gossip/**
-            - ${config-path}/internal/engine/**
+            - ${config-path}/migrations/**
             - "!${config-path}/cart/storetest/**"
             - "!$test"
           allow:
             - cartd/internal/base
-            - cartd/internal/engine
           deny:
             - pkg: cartd/internal
         # Pure packages use neither files nor the network.
@@ -90,23 +99,24 @@ linters:
             - ${config-path}/cart/internal/**
             - ${config-path}/cart/quote/**
             - ${config-path}/cart/store/**
-            - ${config-path}/internal/engine/guest/**
-            - ${config-path}/internal/engine/hold/**
-            - ${config-path}/internal/engine/payment/**
-            - ${config-path}/internal/engine/privacy/**
-            - ${config-path}/internal/engine/watch/**
+            - ${config-path}/cart/guest/**
+            - ${config-path}/cart/hold/**
+            - ${config-path}/cart/checkout/payment/**
+            - ${config-path}/cart/privacy/**
             - "!$test"
           allow:
             - $gostd
             - cartd/cart$
             - cartd/cart/checkout$
+            - cartd/cart/checkout/internal
+            - cartd/cart/hold$
             - cartd/cart/internal
+            - cartd/cart/privacy$
             - cartd/cart/quote$
-            - cartd/cart/rules$
+            - cartd/cart/rules
             - cartd/cart/store$
             - cartd/crdt$
             - cartd/internal/base
-            - cartd/internal/engine
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
@@ -130,7 +140,9 @@ linters:
             - cartd/cart/internal/lease$
             - cartd/cart/internal/sched$
             - cartd/cart/internal/source$
-            - cartd/cart/rules$
+            - cartd/cart/hold$
+            - cartd/cart/privacy$
+            - cartd/cart/rules
             - cartd/cart/store$
           deny:
             - pkg: cartd/cart

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 // action names an operation that is recorded in the log, so that a shop can show who did it and with what result.

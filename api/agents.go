@@ -14,8 +14,8 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"cartd/api/ucp"
 	"cartd/cart/rules"
-	"cartd/internal/engine/ucp"
 )
 
 // A shopping agent's request is handled in two stages. The first translates it, whether REST or MCP, into a REST request without

@@ -10,13 +10,13 @@ import (
 	"path"
 	"testing"
 
+	"cartd/api/ucp"
 	"cartd/cart"
+	"cartd/cart/privacy"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/cart/rules/handoff"
 	"cartd/cart/store"
-	"cartd/internal/engine/handoff"
-	"cartd/internal/engine/privacy"
-	"cartd/internal/engine/ucp"
 )
 
 // enterDetails enters a personal text, which contains "private", into every place of the cart that takes one.

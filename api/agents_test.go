@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"cartd/api/overload"
+	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/overload"
-	"cartd/internal/engine/ucp"
 )
 
 func TestAgentsAreOffByDefault(t *testing.T) {

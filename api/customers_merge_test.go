@@ -11,8 +11,8 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 )
 
 func TestMergeCustomer(t *testing.T) {

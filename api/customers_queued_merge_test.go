@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/privacy"
 )
 
 // queueMerges merges pairs of customers at a node that cannot reach the ledger, and then stops. It returns that node's data

@@ -8,7 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
-	"cartd/internal/engine/payment"
+	"cartd/cart/checkout/payment"
 )
 
 // deadline returns the context that bounds how long a write may wait. A client disconnect does not cancel it: the write

@@ -1,10 +1,10 @@
 package api
 
 import (
+	"cartd/api/overload"
+	"cartd/api/ucp"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/overload"
-	"cartd/internal/engine/ucp"
 )
 
 const (

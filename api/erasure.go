@@ -13,9 +13,9 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/guest"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/guest"
+	"cartd/cart/privacy"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"cartd/cart/checkout"
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 )
 
 const zoe = guestsRoute + "?email=ZOE@shop.example"

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/ucp"
 )
 
 const ucpBase = "/ucp/2026-08-25"

@@ -16,10 +16,10 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/engine/payment"
 	"cartd/internal/jwtauth"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // getHoldUsage returns how much of a key is sold and pending.

@@ -9,10 +9,10 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/hold"
 )
 
 // limit replaces the catalog with one that sells at most the given units of A, for 100 each.

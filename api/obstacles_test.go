@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/payment"
 )
 
 // wantObstacles checks the codes of a cart's obstacles, and that asking for them leaves the cart as it was.

@@ -3,8 +3,8 @@ package api
 import (
 	"net/http"
 
+	"cartd/api/overload"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/overload"
 )
 
 // endpoint is a row of [endpoints]. It has everything that middleware needs to know about an operation.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/internal/engine/overload"
+	"cartd/api/overload"
 )
 
 // Shedder decides which requests an overloaded node refuses. It is for package node.

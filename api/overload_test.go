@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/api/overload"
 	"cartd/cart"
-	"cartd/internal/engine/overload"
 )
 
 // shedBelow is a Shedder that refuses all requests below a priority, and records the latest request.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartd/api/internal/clientlimit"
-	"cartd/internal/engine/ucp"
+	"cartd/api/ucp"
 )
 
 const (

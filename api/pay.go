@@ -13,8 +13,8 @@ import (
 
 	"cartd/api/internal/clientlimit"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	"cartd/cart/rules"
-	"cartd/internal/engine/payment"
 )
 
 // Limits on the fields of a request to pay.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"cartd/cart"
+	"cartd/cart/checkout/payment"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/payment"
 )
 
 const testPage = "https://pay.example/cs_1"

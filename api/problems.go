@@ -10,10 +10,10 @@ import (
 
 	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/payment"
 )
 
 // problem is an RFC 9457 error response. It implements error, so any function that detects a problem can return it to

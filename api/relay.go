@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"cartd/api/internal/etag"
+	"cartd/api/ucp"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/ucp"
 )
 
 // forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because

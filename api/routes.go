@@ -17,12 +17,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	"cartd/cart/quote"
 	"cartd/cart/store"
-	"cartd/internal/engine/payment"
-	"cartd/internal/engine/ucp"
 )
 
 // Options configures the HTTP API. Only Service is required.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // uncachedCatalog is a catalog endpoint that sells one unit of A, and any number of B, for 100 each.

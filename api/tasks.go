@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/task"
 )
 
 // unusedOrderCounts has two fields of a task list that are always zero. Clients of release 0.11.0 require them.
@@ -22,7 +21,7 @@ func (s *Server) listTasks(w http.ResponseWriter, r *http.Request) {
 	if err == nil && s.checkouts == nil {
 		err = errNoLedger
 	}
-	var page task.Page
+	var page checkout.TaskPage
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)
 		defer cancel()
@@ -34,7 +33,7 @@ func (s *Server) listTasks(w http.ResponseWriter, r *http.Request) {
 	}
 	var next string
 	if page.More {
-		next = taskCursor(q.Kind, page.Tasks[len(page.Tasks)-1].Key)
+		next = taskCursor(q.Kind, page.Tasks[len(page.Tasks)-1].TaskKey)
 	}
 	b := appendList([]byte(`{"tasks":`), page.Tasks, appendTask)
 	b = appendNonEmpty(append(b, `,"next_cursor":`...), next)
@@ -43,10 +42,10 @@ func (s *Server) listTasks(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
-func taskQueryOf(r *http.Request) (q task.Query, err error) {
+func taskQueryOf(r *http.Request) (q checkout.TaskQuery, err error) {
 	parameters := parseQuery(r, "kind", "checkout_id", "cursor", "limit")
-	q.Kind = task.Kind(parameters.oneOf("kind",
-		string(task.OrderUndelivered), string(task.RefundOwed), string(task.RefundProcessing), string(task.RefundWithheld)))
+	q.Kind = checkout.TaskKind(parameters.oneOf("kind",
+		string(checkout.TaskOrderUndelivered), string(checkout.TaskRefundOwed), string(checkout.TaskRefundProcessing), string(checkout.TaskRefundWithheld)))
 	q.Limit = parameters.limit()
 	if text := parameters.Get("checkout_id"); text != "" {
 		q.Checkout, _ = checkout.ParseID(text)
@@ -64,26 +63,26 @@ func taskQueryOf(r *http.Request) (q task.Query, err error) {
 }
 
 // taskCursor encodes the position after a task. It ends in the query's kind, which binds it to that filter.
-func taskCursor(kind task.Kind, after task.Key) string {
+func taskCursor(kind checkout.TaskKind, after checkout.TaskKey) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(after.Since.UnixMilli()))
 	b = binary.BigEndian.AppendUint32(b, uint32(after.Attempt))
 	return base64.RawURLEncoding.EncodeToString(slices.Concat(b, after.Checkout[:], []byte(kind)))
 }
 
-func parseTaskCursor(kind task.Kind, cursor string) (task.Key, error) {
+func parseTaskCursor(kind checkout.TaskKind, cursor string) (checkout.TaskKey, error) {
 	const attemptAt, checkoutAt, kindAt = 8, 12, 28
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || len(b) < kindAt || task.Kind(b[kindAt:]) != kind {
-		return task.Key{}, errCursor
+	if err != nil || len(b) < kindAt || checkout.TaskKind(b[kindAt:]) != kind {
+		return checkout.TaskKey{}, errCursor
 	}
-	return task.Key{
+	return checkout.TaskKey{
 		Since:    time.UnixMilli(int64(binary.BigEndian.Uint64(b))),
 		Attempt:  int(binary.BigEndian.Uint32(b[attemptAt:])),
 		Checkout: checkout.ID(b[checkoutAt:]),
 	}, nil
 }
 
-func appendTask(b []byte, t task.Task) []byte {
+func appendTask(b []byte, t checkout.Task) []byte {
 	b = appendString(append(b, `{"kind":`...), string(t.Kind))
 	b = appendID(append(b, `,"checkout_id":`...), checkout.ID(t.Checkout))
 	b = appendNonEmpty(append(b, `,"order_id":`...), t.OrderID)
@@ -98,7 +97,7 @@ func appendTask(b []byte, t task.Task) []byte {
 	return append(b, '}')
 }
 
-func appendTaskCounts(b []byte, counts map[task.Kind]int64) []byte {
+func appendTaskCounts(b []byte, counts map[checkout.TaskKind]int64) []byte {
 	b = append(b, '{')
 	for i, kind := range slices.Sorted(maps.Keys(counts)) {
 		if i > 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/engine/payment"
+	"cartd/cart/checkout/payment"
 )
 
 // turnsTo returns an endpoint whose payments have the given state once they are created. Its refunds fail.

@@ -9,9 +9,9 @@ import (
 	"cartd/cart/internal/customer"
 	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
+	"cartd/cart/rules/handoff"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // Access holds a caller's credentials for a cart.

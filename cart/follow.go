@@ -8,8 +8,8 @@ import (
 	"cartd/cart/internal/resident"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
+	"cartd/cart/rules/handoff"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // Follower yields successively newer durable states of a cart. It is not safe for concurrent use.

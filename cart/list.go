@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"cartd/cart/internal/flush"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/privacy"
 )
 
 // Stage is the lifecycle stage of a cart.

@@ -7,9 +7,9 @@ import (
 
 	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
+	"cartd/cart/rules/handoff"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // Request is a list of commands for one cart. They are applied in order, and atomically.

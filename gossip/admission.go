@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"cartd/gossip/internal/samedb"
 	"cartd/gossip/replication"
-	"cartd/internal/base/samedb"
 
 	"github.com/hashicorp/memberlist"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"cartd/gossip/internal/samedb"
 	"cartd/internal/base/retry"
-	"cartd/internal/base/samedb"
 )
 
 // run repeats the comparisons that are due until the node stops, and then waits for those in progress.

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/gossip/internal/samedb"
 	"cartd/gossip/replication"
-	"cartd/internal/base/samedb"
 	"cartd/internal/testutil"
 )
 

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"cartd/internal/engine/watch"
 )
 
 // PaymentState is the stage of a payment attempt.
@@ -59,7 +57,7 @@ func (h Head) Pending(now time.Time) bool {
 // lapsed reports whether an attempt that nothing has ended has expired.
 func (h Head) lapsed(now time.Time) bool {
 	if h.Processing {
-		return now.After(h.ExpiresAt.Add(watch.SlowPayment))
+		return now.After(h.ExpiresAt.Add(SlowPayment))
 	}
 	return h.tooLate(now)
 }
@@ -135,7 +133,7 @@ func (c *Checkout) earlierAttempt(number int) *Payment {
 
 func (c *Checkout) newPayment(attempt int, state PaymentState) *Payment {
 	_, managed := c.Watch(attempt)
-	return &Payment{Attempt: attempt, State: state, IdempotencyKey: watch.IdempotencyKey(c.ID.String(), attempt), Managed: managed}
+	return &Payment{Attempt: attempt, State: state, IdempotencyKey: PaymentKey(c.ID.String(), attempt), Managed: managed}
 }
 
 // latestAttempt returns the latest attempt as of the given time, or nil if there is none.

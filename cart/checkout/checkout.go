@@ -6,10 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/watch"
 )
 
 // The lifetimes of checkouts and related data.
@@ -79,7 +78,7 @@ type Checkout struct {
 	Holds                           []hold.Hold  // one for each key, sorted by hash; for back ends only
 	Selected                        bool         // the checkout was opened for a selection, and not for the whole cart
 
-	Watches []watch.Watch // see Row.Watches
+	Watches []Watch // see Row.Watches
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	handoff         string    // the cart's handoff.Claims at the opening

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 // OfCustomer returns all checkouts of a customer, oldest first, including those of the guest carts and customer ids that

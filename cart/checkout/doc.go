@@ -37,12 +37,12 @@
 // sales limits. An attempt that has started is never checked again.
 //
 // An attempt that a node starts through the shop's payment endpoint also has a watch. Package
-// cartd/internal/engine/payment drives such attempts.
+// cartd/cart/checkout/payment drives such attempts.
 //
 // # Holds
 //
 // A checkout may have holds, which limit what the sales of all carts together use up, such as a product's stock. An
-// attempt starts only if they fit, and keeps them for as long as its reservation. Package cartd/internal/engine/hold has the
+// attempt starts only if they fit, and keeps them for as long as its reservation. Package cartd/cart/hold has the
 // rule.
 //
 // # Errors

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 // Erasure is the effect that a request to erase had on personal data.

@@ -7,8 +7,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 	"cartd/internal/testutil"
 )
 

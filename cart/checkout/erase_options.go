@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 )
 
 // EraseOptions removes the line options of those of the checkouts that policy covers, in the ledger and in the arguments. It

@@ -9,7 +9,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
-	"cartd/internal/engine/watch"
 )
 
 // These methods make the in-memory ledger a checkout.PaymentLedger.
@@ -33,7 +32,7 @@ func (t *tables) blocker(s checkout.Sale) error {
 
 // managedBlocker returns the error for a sale that names no attempt while a managed one is pending, or nil.
 func (r *row) managedBlocker(s checkout.Sale) error {
-	managed := slices.ContainsFunc(r.Watches, func(w watch.Watch) bool { return w.Attempt == r.Attempts.Started })
+	managed := slices.ContainsFunc(r.Watches, func(w checkout.Watch) bool { return w.Attempt == r.Attempts.Started })
 	if s.Attempt == 0 && managed && r.Pending(s.Now) {
 		return &checkout.PaymentPendingError{Checkout: r.ID, Attempt: r.Attempts.Started}
 	}
@@ -60,7 +59,7 @@ func (l ledger) StartPayment(ctx context.Context, s checkout.Sale) (checkout.Res
 			r.Attempts = checkout.Attempts{Started: r.Attempts.Started + 1, Failed: r.Attempts.Failed, StartedAt: s.Now}
 		}
 		if result.Started && s.Watched {
-			r.Watches = append(slices.Clip(r.Watches), watch.Watch{Attempt: r.Attempts.Started, StartedAt: s.Now, Live: true})
+			r.Watches = append(slices.Clip(r.Watches), checkout.Watch{Attempt: r.Attempts.Started, StartedAt: s.Now, Live: true})
 		}
 		result.Head = r.Head
 		return result, err

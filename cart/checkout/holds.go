@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/hold"
 )
 
 var (

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Ledger is the database that stores checkouts and decides between competing sales. Each method makes its changes in

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 )
 
 // recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger, so it

@@ -10,9 +10,9 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 )
 

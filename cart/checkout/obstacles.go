@@ -3,9 +3,9 @@ package checkout
 import (
 	"context"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // PendingPayments returns the checkouts whose pending payments keep a new one for the cart id from starting. They belong to

@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/handoff"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/watch"
+	"cartd/cart/rules/handoff"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
@@ -160,7 +159,7 @@ func ifPresent[T any](value T, ok bool) *T {
 // guest carts merged into it so recently that they may still have a pending payment.
 func (s *Service) sources(id rules.ID, state *rules.State, now time.Time) []rules.ID {
 	const maxPartition = 24 * time.Hour // how long a region may have been unaware of the login
-	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-watch.SlowPayment)), id)
+	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-SlowPayment)), id)
 	slices.SortFunc(carts, compareCarts)
 	return carts
 }

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 // This file loads the facts from which package privacy decides whose data a cart or checkout is.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/engine/hold"
 )
 
 // PreconditionRequired is the reason for rejecting an [OpenRequest] that needs a QuoteID or an ExpectedTotal.

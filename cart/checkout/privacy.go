@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 // Privacy returns the operations that export and erase a person's data. They do not check access.

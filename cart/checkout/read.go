@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/handoff"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/rules/handoff"
 )
 
 // Get returns a checkout, or [ErrNotFound] if it does not exist or the caller may not access it. A back end that acts

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // The catalog can change while a checkout is open. The checkout keeps its prices, but is checked again before it starts to take

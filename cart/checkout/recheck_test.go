@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"cartd/cart/checkout"
+	"cartd/cart/hold"
 	"cartd/cart/internal/shoptest"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // fileOf returns a products file that sells the SKUs at 1.00.

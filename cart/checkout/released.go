@@ -5,11 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/hold"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/privacy"
-	"cartd/internal/engine/task"
-	"cartd/internal/engine/watch"
 )
 
 // Released interfaces gain no methods, so later ones are optional. The ledgers and the cart service of this module have them
@@ -18,7 +16,7 @@ import (
 type (
 	holdLedger    = hold.Ledger
 	privacyLedger = privacy.Ledger
-	taskLedger    = task.Ledger
+	taskLedger    = TaskLedger
 )
 
 // fullLedger is a ledger with all optional methods.
@@ -178,16 +176,16 @@ func (basicLedger) Merges(context.Context, string) ([]privacy.Merge, error) { re
 
 func (basicLedger) Reminders(context.Context, string) ([]privacy.Reminder, error) { return nil, nil }
 
-func (basicLedger) Tasks(context.Context, task.Query, time.Time) (task.Page, error) {
-	return task.Page{}, nil
+func (basicLedger) Tasks(context.Context, TaskQuery, time.Time) (TaskPage, error) {
+	return TaskPage{}, nil
 }
 
 func (basicLedger) SetWatchedReference(context.Context, ID, int, string, time.Time) (Head, error) {
-	return Head{}, watch.ErrNoTable
+	return Head{}, ErrNoWatchTable
 }
 
 func (basicLedger) RestartWatches(context.Context, ID, []int, time.Time) error { return nil }
 
 func (basicLedger) FailUnlessProcessing(context.Context, ID, int) (Head, error) {
-	return Head{}, watch.ErrNoTable
+	return Head{}, ErrNoWatchTable
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/privacy"
 	"cartd/cart/store"
-	"cartd/internal/engine/privacy"
 )
 
 func TestFallbacksOfAMinimalLedger(t *testing.T) {

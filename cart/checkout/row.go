@@ -11,7 +11,6 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"cartd/cart/rules"
-	"cartd/internal/engine/watch"
 )
 
 // Row is the stored form of a checkout.
@@ -24,7 +23,7 @@ type Row struct {
 	// It may be incomplete, because releases up to 0.3.0 did not keep them, and a [Ledger] need not.
 	EarlierAttempts []Payment
 	// Watches has the watches of the attempts that nodes started through the shop's payment endpoint, oldest first.
-	Watches []watch.Watch `json:",omitempty"`
+	Watches []Watch `json:",omitempty"`
 }
 
 // rowFormat is the first byte of Row.Goods and Row.Personal. It is followed by msgpack with structs encoded as arrays,

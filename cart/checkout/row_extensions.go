@@ -5,9 +5,9 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // The fields that row format 1 has no place for follow its value in Row.Goods and Row.Personal, as an extension: a

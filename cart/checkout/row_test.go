@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/engine/hold"
 )
 
 func example() *Checkout {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // ProductUsages returns the usage of those SKUs that the ledger has ever counted.

@@ -9,12 +9,11 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/hold"
+	"cartd/cart/privacy"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/privacy"
-	"cartd/internal/engine/watch"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
@@ -150,9 +149,9 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return errNoHolds
 	case errors.Is(err, hold.ErrPaused):
 		return errHoldsPaused
-	case errors.Is(err, watch.ErrNoTable):
+	case errors.Is(err, ErrNoWatchTable):
 		return errNoWatches
-	case errors.Is(err, watch.ErrRefundOwed):
+	case errors.Is(err, ErrRefundOwed):
 		return errFarTooLate
 	case errors.Is(err, errNotSelective):
 		return errNoEraser

@@ -6,9 +6,8 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/watch"
 )
 
 // The exported methods in this file are for package payment. Those that take a checkout from [Service.Lookup] check no access,
@@ -17,7 +16,7 @@ import (
 var errNoWatches = &rules.Error{
 	Reason: Unavailable,
 	Detail: "the ledger cannot store payments of the payment endpoint; run cartd migrate as the owner of its tables",
-	Err:    watch.ErrNoTable,
+	Err:    ErrNoWatchTable,
 }
 
 // watchLedger is the part of a ledger that changes watches together with their attempts.
@@ -28,10 +27,10 @@ type watchLedger interface {
 }
 
 // Watch returns the watch of an attempt. It reports false for an attempt that a back end started.
-func (c *Checkout) Watch(attempt int) (watch.Watch, bool) {
-	i := slices.IndexFunc(c.Watches, func(w watch.Watch) bool { return w.Attempt == attempt })
+func (c *Checkout) Watch(attempt int) (Watch, bool) {
+	i := slices.IndexFunc(c.Watches, func(w Watch) bool { return w.Attempt == attempt })
 	if i < 0 {
-		return watch.Watch{}, false
+		return Watch{}, false
 	}
 	return c.Watches[i], true
 }
@@ -54,7 +53,7 @@ func (s *Service) StartWatched(ctx context.Context, c *Checkout, holds []hold.Ho
 	sale.Watched, sale.FieldsHash = true, fieldsHash
 	started, err = s.startPayment(ctx, c, sale)
 	if started {
-		w := watch.Watch{Attempt: c.Attempts.Started, StartedAt: sale.Now, Live: true, FieldsHash: fieldsHash}
+		w := Watch{Attempt: c.Attempts.Started, StartedAt: sale.Now, Live: true, FieldsHash: fieldsHash}
 		c.Watches = append(slices.Clip(c.Watches), w)
 		c.setPayments(sale.Now)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 // probe returns nil if the database is reachable and usable. It completes a deferred setup and recreates missing

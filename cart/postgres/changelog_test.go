@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"cartd/cart/postgres/logpos"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/logpos"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )

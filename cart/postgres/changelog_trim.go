@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/engine/logpos"
+	"cartd/cart/postgres/logpos"
 )
 
 // A trim starts with few rows, because there is often nothing to delete, and doubles their number up to maxTrimRows.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations"
+	"cartd/migrations/additions"
 )
 
 // hosted is a database on a server that has the roles of a data API. The role shop owns it, and is no superuser.

@@ -11,7 +11,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/store"
 	"cartd/internal/base/retry"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // extend makes the missing additions to the schema. It returns the error of an essential one, and logs the first of a series

@@ -12,9 +12,9 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 // beforeLabels reverts the table to 0.1.0's schema.

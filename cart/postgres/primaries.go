@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 // This file applies the rule of package primary to the driver's connections.

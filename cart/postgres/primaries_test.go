@@ -15,7 +15,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )

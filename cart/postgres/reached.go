@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 // WasReached reports whether the URL has ever led to the primary, even if that server was full or read-only, or only its

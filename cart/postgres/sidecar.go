@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"cartd/internal/engine/additions"
-	"cartd/internal/engine/pgbatch"
+	"cartd/internal/base/pg/pgbatch"
+	"cartd/migrations/additions"
 )
 
 const (

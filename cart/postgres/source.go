@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 const (

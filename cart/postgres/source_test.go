@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 func mustSource(t *testing.T, url, file string) (*source, *bytes.Buffer) {

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/store"
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 // maxBlocked bounds how long a stalled node may block another one. It allows for a busy machine.

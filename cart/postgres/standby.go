@@ -15,8 +15,8 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg/primary"
 	"cartd/internal/base/retry"
-	"cartd/internal/engine/primary"
 )
 
 // While there is no primary, a store may read carts from a standby. It learns how far a standby is behind from probes: random

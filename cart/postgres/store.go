@@ -16,7 +16,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 func queryText(t *testing.T, s *Store, query string) (text string) {

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Products returns the catalog's terms for valid, canonical SKUs. It asks the shop at most once.

@@ -1,8 +1,8 @@
 package quote
 
 import (
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // allHolds returns a hold for each line whose SKU has a sales limit, followed by the shop's own holds.

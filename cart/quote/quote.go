@@ -4,8 +4,8 @@ import (
 	"context"
 	"math"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Quote holds the total of a cart, the amounts that lead to it, and anything that the shopper should know. Amounts are

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Recheck is the result of comparing an open checkout with the current catalog.

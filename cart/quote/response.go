@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Response is the shop's part of a quote.

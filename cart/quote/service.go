@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] needs.

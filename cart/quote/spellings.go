@@ -3,8 +3,8 @@ package quote
 import (
 	"slices"
 
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // withFirstSpellings returns holds, followed by a copy of each whose SKU is a later spelling of a limited product. The copy

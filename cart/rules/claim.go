@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"cartd/cart/rules/handoff"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // Claim identifies the entries and terms (discount codes, note and back-end prices) that the sale of an offer uses up

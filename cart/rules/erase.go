@@ -3,8 +3,8 @@ package rules
 import (
 	"slices"
 
+	"cartd/cart/rules/handoff"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // ErasePart returns the delta that removes the registers, entries and discount codes of part from s. part is a selection from

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/rules/handoff"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // A login merge joins a guest cart into a customer cart as if it were a replica of that cart. Entries are not copied,

@@ -10,8 +10,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"cartd/cart/rules/handoff"
 	"cartd/crdt"
-	"cartd/internal/engine/handoff"
 )
 
 // State is the immutable CRDT value of a cart.

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
-	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 )
 

@@ -7,7 +7,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/payment"
+	"cartd/cart/checkout/payment"
 )
 
 // Limits on the calls for each action. A flood of new payments or of lookups therefore delays no cancellation or refund.

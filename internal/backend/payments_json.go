@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	"cartd/cart/rules"
 	"cartd/internal/base/fixedpoint"
-	"cartd/internal/engine/payment"
 )
 
 // Limits on the fields of a payment response.

@@ -14,9 +14,9 @@ import (
 	"unicode/utf8"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	"cartd/cart/rules"
 	"cartd/internal/base/loopback"
-	"cartd/internal/engine/payment"
 )
 
 const openPayment = `{"state":"open","reference":"cs_1","url":"https://pay.example/cs_1"}`

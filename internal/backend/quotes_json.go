@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // decodeQuote decodes the quote endpoint's response for the cart v. Any fault makes the whole response invalid, because

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 )
 

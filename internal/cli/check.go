@@ -17,12 +17,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/api"
+	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/backend"
 	"cartd/internal/base/program"
 	"cartd/internal/catalog"
-	"cartd/internal/engine/hold"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/api"
-	"cartd/internal/engine/task"
+	"cartd/cart/checkout"
 )
 
 // tasksOf returns the undelivered order and the open refunds of a checkout.
@@ -30,14 +30,14 @@ func printTasks(w io.Writer, tasks []api.Task) {
 		printFact(w, "refund", fmt.Sprintf("attempt %d succeeded, and its refund is %s", orEmpty(t.Attempt), state))
 	}
 	for _, t := range tasks {
-		switch task.Kind(t.Kind) {
-		case task.OrderUndelivered:
+		switch checkout.TaskKind(t.Kind) {
+		case checkout.TaskOrderUndelivered:
 			printFact(w, "delivery", "the shop has not received this order: "+cmp.Or(orEmpty(t.Error), "its webhook waits to be sent"))
-		case task.RefundOwed:
+		case checkout.TaskRefundOwed:
 			refund(t, "owed")
-		case task.RefundProcessing:
+		case checkout.TaskRefundProcessing:
 			refund(t, "in progress")
-		case task.RefundWithheld:
+		case checkout.TaskRefundWithheld:
 			refund(t, "withheld")
 		}
 	}
@@ -45,11 +45,11 @@ func printTasks(w io.Writer, tasks []api.Task) {
 
 // previewCheckoutErasure warns if erasing a checkout would leave an order without an address. A dry run also shows the checkout.
 func previewCheckoutErasure(cmd *cobra.Command, c *apiClient, id string, dryRun bool) error {
-	var checkout api.Checkout
-	if err := c.get(cmd.Context(), "/v1/checkouts/"+id, &checkout); err != nil {
+	var found api.Checkout
+	if err := c.get(cmd.Context(), "/v1/checkouts/"+id, &found); err != nil {
 		return fmt.Errorf("cannot preview the erasure: %w", err)
 	}
-	matches := []api.Checkout{checkout}
+	matches := []api.Checkout{found}
 	if dryRun {
 		if err := printMatches(cmd.OutOrStdout(), &api.GuestExport{Checkouts: matches}); err != nil {
 			return err
@@ -57,8 +57,8 @@ func previewCheckoutErasure(cmd *cobra.Command, c *apiClient, id string, dryRun 
 	}
 	warnOfPendingPayments(cmd.ErrOrStderr(), matches)
 
-	tasks, err := tasksOf(cmd.Context(), c, &checkout)
-	isUndelivered := func(t api.Task) bool { return task.Kind(t.Kind) == task.OrderUndelivered }
+	tasks, err := tasksOf(cmd.Context(), c, &found)
+	isUndelivered := func(t api.Task) bool { return checkout.TaskKind(t.Kind) == checkout.TaskOrderUndelivered }
 	if slices.ContainsFunc(tasks, isUndelivered) {
 		warnOfUndelivered(cmd.ErrOrStderr(), []string{id})
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/api/ucp"
 	"cartd/cart/rules"
 	"cartd/internal/base/loopback"
-	"cartd/internal/engine/ucp"
 	"cartd/internal/node"
 	"cartd/internal/sampleshop"
 )

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/net/idna"
 
 	"cartd/api"
+	"cartd/api/overload"
 	"cartd/internal/base/loopback"
-	"cartd/internal/engine/overload"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/cart/checkout/webhook"
 	"cartd/cart/rules"
 	"cartd/internal/backend"
 	"cartd/internal/catalog"
@@ -18,7 +19,6 @@ import (
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 	"cartd/internal/sampleshop"
-	"cartd/internal/webhook"
 )
 
 const (

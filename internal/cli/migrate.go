@@ -12,7 +12,7 @@ import (
 
 	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/postgres"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 func migrateCommand(environ []string) *cobra.Command {

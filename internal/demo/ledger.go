@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/hold"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/privacy"
 )
 
 var errCutOff = errors.New("the region is cut off from the ledger")

@@ -7,11 +7,11 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"cartd/cart/checkout/webhook"
+	"cartd/cart/hold"
 	"cartd/internal/base/retry"
-	"cartd/internal/engine/hold"
 	"cartd/internal/node"
 	"cartd/internal/sampleshop"
-	"cartd/internal/webhook"
 )
 
 // ShopState describes the sample shop's back end.

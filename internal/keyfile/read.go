@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"cartd/api"
+	"cartd/cart/checkout/webhook"
 	"cartd/gossip"
-	"cartd/internal/webhook"
 )
 
 // maxKeyFile is the maximum size of a key file in bytes. It leaves space for comments.

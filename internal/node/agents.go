@@ -4,8 +4,8 @@ import (
 	"net"
 	"strconv"
 
+	"cartd/api/ucp"
 	"cartd/cart/rules"
-	"cartd/internal/engine/ucp"
 )
 
 // Agents configures the service for shopping agents. It is off if Currencies is empty.

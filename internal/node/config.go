@@ -8,18 +8,18 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/api/overload"
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/webhook"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/gossip/replication"
 	"cartd/internal/base/loopback"
-	"cartd/internal/engine/overload"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
-	"cartd/internal/webhook"
 )
 
 // Config configures a node. Start from [Defaults]. The caller must validate the values, because [Start] does not.

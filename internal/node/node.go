@@ -16,16 +16,16 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"cartd/api"
+	"cartd/api/overload"
 	"cartd/cart"
+	"cartd/cart/checkout/webhook"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/gossip"
-	"cartd/internal/engine/overload"
 	"cartd/internal/node/metrics"
 	"cartd/internal/node/reload"
 	"cartd/internal/node/tracing"
 	"cartd/internal/ops/status"
-	"cartd/internal/webhook"
 )
 
 // Node is a running cartd node. It consists of the store, the cart service, the listeners and, in a cluster, the

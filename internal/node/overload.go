@@ -2,7 +2,7 @@ package node
 
 import (
 	"cartd/api"
-	"cartd/internal/engine/overload"
+	"cartd/api/overload"
 	"cartd/internal/ops/status"
 )
 

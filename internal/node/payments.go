@@ -6,9 +6,8 @@ import (
 
 	"cartd/api"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	"cartd/internal/backend"
-	"cartd/internal/engine/payment"
-	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
 )
 
@@ -56,7 +55,7 @@ func (n *Node) shutdownTimeout() time.Duration {
 const maxListedRefunds = 100
 
 // listRefunds reads the refunds that are owed or withheld. It makes no ledger call if there are none.
-func (s *sales) listRefunds(ctx context.Context, counts watch.Stats) {
+func (s *sales) listRefunds(ctx context.Context, counts checkout.WatchStats) {
 	if counts.Refunds+counts.Withheld == 0 {
 		s.refunds.Store(nil)
 		return

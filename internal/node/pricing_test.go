@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/cart/checkout/webhook"
 	"cartd/internal/sampleshop"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
-	"cartd/internal/webhook"
 )
 
 // post sends a request to the node's API and returns the response's body.

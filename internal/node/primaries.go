@@ -9,7 +9,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/postgres"
 	"cartd/cart/store"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
 )

@@ -11,12 +11,11 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/checkout/webhook"
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/base/fileutil"
-	"cartd/internal/engine/watch"
 	"cartd/internal/ops/status"
-	"cartd/internal/webhook"
 )
 
 const (
@@ -33,12 +32,12 @@ type sales struct {
 	file       fileutil.DeletionWatch // of the ledger's file, if it has one
 	gate       gate
 	auditor    ledgerAuditor
-	counts     atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
-	refunds    atomic.Pointer[[]watch.Refund]  // the oldest that were owed or withheld then
-	lateOrders atomic.Int64                    // paid orders whose webhook was late or given up then
-	webhooks   *webhook.Sender                 // nil if webhooks are disabled
-	standIns   []replication.Member            // the followers that last relieved this node; only for reviewFollowers
-	identified bool                            // a health check has identified the ledger's server; only for reviewFollowers
+	counts     atomic.Pointer[sqlledger.Stats]   // the ledger's most recently read statistics
+	refunds    atomic.Pointer[[]checkout.Refund] // the oldest that were owed or withheld then
+	lateOrders atomic.Int64                      // paid orders whose webhook was late or given up then
+	webhooks   *webhook.Sender                   // nil if webhooks are disabled
+	standIns   []replication.Member              // the followers that last relieved this node; only for reviewFollowers
+	identified bool                              // a health check has identified the ledger's server; only for reviewFollowers
 	copies     copyWatch
 }
 

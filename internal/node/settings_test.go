@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/cart/checkout/webhook"
 	"cartd/cart/rules"
 	"cartd/internal/jwtauth"
 	"cartd/internal/ops/status"
 	"cartd/internal/testutil"
-	"cartd/internal/webhook"
 )
 
 func TestSettingsThatDifferAreNoted(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"cartd/internal/engine/watch"
+	"cartd/cart/checkout"
 	"cartd/test/internal/harness"
 )
 
@@ -21,7 +21,7 @@ func (s *shopSite) prepareWebhooks() (due time.Time) {
 
 func (s *shopSite) preparePaymentChecks() (due time.Time) {
 	s.prepareBacklog("/pay")
-	return time.Now().Add(watch.MinInterval)
+	return time.Now().Add(checkout.MinWatchInterval)
 }
 
 // prepareBacklog posts an action to new checkouts, and stops the node. Its next start finds the backlog, as after an outage.

@@ -1,4 +1,4 @@
-// Package mutation tests the checkers in test/sim, cart/checkout, internal/engine/payment and test/owners, and the tests of
+// Package mutation tests the checkers in test/sim, cart/checkout, cart/checkout/payment and test/owners, and the tests of
 // the write path and the ledger.
 //
 // It plants one bug after another in the sources, and requires the intended checker to catch each. The default tier only

@@ -3,7 +3,7 @@ package mutation
 // logBugs are in the code that reads the change log.
 var logBugs = []bug{
 	{
-		"skip a transaction that commits after a later one", "internal/engine/logpos",
+		"skip a transaction that commits after a later one", "cart/postgres/logpos",
 		"m = m.extend(next, running)", "m = m.extend(next, nil)",
 		[]string{"convergence", "stale"},
 		"silent writes",

@@ -11,16 +11,16 @@ import (
 // guestFaults are like checkoutFaults, for the histories of guests in test/owners.
 var guestFaults = []fault{
 	{
-		"an order without an email that counts as hers", "internal/engine/privacy/guest.go", "wentToCustomer := ",
+		"an order without an email that counts as hers", "cart/privacy/guest.go", "wentToCustomer := ",
 		`if c.Email == "" && !c.Erased && !r.merged() { return Own }`, "revealed",
 	},
-	{"a tombstone for a shared cart", "internal/engine/privacy/guest.go", "share.Exclusive = !protected && (hers", "protected = false", "destroyed"},
+	{"a tombstone for a shared cart", "cart/privacy/guest.go", "share.Exclusive = !protected && (hers", "protected = false", "destroyed"},
 	{"removed lines that keep their options", "cart/rules/erase.go", "isEmptied := ", "part = new(State)", "remains"},
 }
 
 // customerFaults are like checkoutFaults, for the histories of customers in test/owners.
 var customerFaults = []fault{
-	{"an id that never counts as reused", "internal/engine/privacy/customer.go", "exits := h.from[a.Customer]", "return false", "revealed"},
+	{"an id that never counts as reused", "cart/privacy/customer.go", "exits := h.from[a.Customer]", "return false", "revealed"},
 }
 
 func plantOwnerFaults(t *testing.T) *overlay.Overlay {

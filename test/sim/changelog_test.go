@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/postgres/logpos"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/logpos"
 )
 
 // logStore adds a change log to a store. Like the PostgreSQL store, it leaves positions and trimming to package logpos.

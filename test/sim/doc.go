@@ -54,7 +54,7 @@
 //
 // As in PostgreSQL, a transaction gets its id when it begins, and may commit after later ones, or after its client has
 // given up. A failover or a restore takes the log, the bookmarks and the review queues back together with the carts,
-// and a new server reuses transaction ids. Production code ([cartd/internal/engine/logpos]) reads and trims the log.
+// and a new server reuses transaction ids. Production code ([cartd/cart/postgres/logpos]) reads and trims the log.
 //
 // Production code elects the bridges ([cartd/gossip/replication.Term]). Links between regions connect bridges and have
 // a one-way latency of 10 to 80 ms. In a third of the runs, all links between two regions share 0.4 to 2 Mbit/s.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/postgres/logpos"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/logpos"
 )
 
 // records is what a database keeps beside its carts. Its slices and maps are replaced instead of modified, so a copy is

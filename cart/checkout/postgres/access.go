@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"cartd/cart/checkout/internal/dialect"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // access describes the privileges that a process needs on the added tables. A table on which its role lacks one counts as

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/internal/base/retry"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 const (

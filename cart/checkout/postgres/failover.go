@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 const (

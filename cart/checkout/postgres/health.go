@@ -3,7 +3,7 @@ package postgres
 import (
 	"time"
 
-	"cartd/internal/engine/health"
+	"cartd/cart/checkout/sqlledger"
 )
 
 // diskFullFor is how long a write's failure is reported. A later success does not show that there is space again, because
@@ -33,7 +33,7 @@ func (w *watched) diskErr() error {
 }
 
 // Health implements [sqlledger.Ledger.Health].
-func (w *watched) Health() health.Ledger {
+func (w *watched) Health() sqlledger.Health {
 	s := w.state.Load()
-	return health.Ledger{NeverReached: !w.db.WasReached(), Available: s.err == nil, Identified: s.incarnation != "", DiskErr: w.diskErr()}
+	return sqlledger.Health{NeverReached: !w.db.WasReached(), Available: s.err == nil, Identified: s.incarnation != "", DiskErr: w.diskErr()}
 }

@@ -10,7 +10,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
-	"cartd/internal/engine/additions"
 	"cartd/migrations"
+	"cartd/migrations/additions"
 )
 
 // ErrNotMigrated means that the database user lacks the privileges to create or use the ledger's tables.

@@ -10,7 +10,7 @@ import (
 
 	"cartd/cart/checkout/ledgertest"
 	store "cartd/cart/postgres"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 	"cartd/internal/testutil/pgtest"
 )
 

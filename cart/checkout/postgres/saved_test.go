@@ -9,8 +9,8 @@ import (
 	"cartd/cart/checkout/internal/salesfile"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

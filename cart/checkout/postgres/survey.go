@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // summaryLifetime is how long a summary is used. If the next health check is late, polls query the ledger themselves,

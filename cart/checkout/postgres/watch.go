@@ -14,8 +14,8 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
-	"cartd/internal/engine/additions"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
+	"cartd/migrations/additions"
 )
 
 const (

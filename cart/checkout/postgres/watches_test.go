@@ -12,8 +12,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/rules"
-	"cartd/internal/engine/task"
-	"cartd/internal/engine/watch"
 )
 
 // watched opens an offer, and starts a watched attempt with a reference.
@@ -26,7 +24,7 @@ func (n node) watched(o ledgertest.Offer) ledgertest.Offer {
 	return o
 }
 
-func (n node) leaseWatches(now time.Time) []watch.Lease {
+func (n node) leaseWatches(now time.Time) []checkout.WatchLease {
 	n.Helper()
 	leases, err := n.l.LeaseWatches(n.Context(), now, 10)
 	n.Check(err)
@@ -64,7 +62,7 @@ func (n node) refundLatePayment() {
 	n.Check(n.l.RestartWatches(ctx, o.Row.ID, []int{1}, o.Sale.Now))
 	_, _, err := n.l.RecordRefund(ctx, o.Row.ID, 1, o.Sale.Now)
 	n.Check(err)
-	for _, lease := range n.leaseWatches(o.Sale.Now.Add(watch.MinInterval)) {
+	for _, lease := range n.leaseWatches(o.Sale.Now.Add(checkout.MinWatchInterval)) {
 		_, err := n.l.EndWatch(ctx, lease)
 		n.Check(err)
 	}
@@ -87,7 +85,7 @@ func TestWatchesCostNothingUntilDue(t *testing.T) {
 		return d.Watches, total.Trips
 	}
 	o := seller.watched(ledgertest.Fresh(""))
-	idle.await("the watch is due", func() bool { due, _ := poll(o.Sale.Now.Add(watch.MinInterval)); return due })
+	idle.await("the watch is due", func() bool { due, _ := poll(o.Sale.Now.Add(checkout.MinWatchInterval)); return due })
 	idle.await("an earlier poll runs no statement", func() bool { _, trips := poll(o.Sale.Now); return trips == 0 })
 
 	seller.FailPayment(o, 1)
@@ -111,7 +109,7 @@ func TestLeaseSkipsLockedWatches(t *testing.T) {
 	_, err = tx.Exec(t.Context(), "SELECT 1 FROM cartd_ledger_watches WHERE checkout = $1 FOR UPDATE", locked.Row.ID[:])
 	n.Check(err)
 	leased := func() (ids []checkout.ID) {
-		for _, lease := range n.leaseWatches(free.Sale.Now.Add(watch.MinInterval)) {
+		for _, lease := range n.leaseWatches(free.Sale.Now.Add(checkout.MinWatchInterval)) {
 			ids = append(ids, lease.Checkout)
 		}
 		return ids
@@ -157,7 +155,7 @@ func TestLedgerWithoutTheWatchTable(t *testing.T) {
 	o.Sale.Watched = true
 	n.Open(o)
 	_, err := n.l.StartPayment(t.Context(), o.Sale)
-	n.Equal("error of a watched attempt", err, watch.ErrNoTable)
+	n.Equal("error of a watched attempt", err, checkout.ErrNoWatchTable)
 	usage, err := n.l.HoldUsage(t.Context(), o.Sale.Holds[0].Hash)
 	n.Check(err)
 	n.Equal("attempts and held units", []int{n.Get(o).Attempts.Started, int(usage.Pending)}, []int{0, 0})
@@ -167,19 +165,19 @@ func TestLedgerWithoutTheWatchTable(t *testing.T) {
 
 	due, err := p.Due(t.Context(), o.Row.ExpiresAt, checkout.ID{}, 10)
 	n.Check(err)
-	tasks, err := n.l.Tasks(t.Context(), task.Query{Kind: task.RefundOwed, Limit: 10}, o.Row.ExpiresAt)
+	tasks, err := n.l.Tasks(t.Context(), checkout.TaskQuery{Kind: checkout.TaskRefundOwed, Limit: 10}, o.Row.ExpiresAt)
 	n.Check(err)
 	n.Equal("tasks", len(tasks.Tasks), 0)
 	refunds, err := n.l.OpenRefunds(t.Context(), 10)
 	n.Check(err)
-	n.Equal("watches", []any{due.Watches, len(n.leaseWatches(o.Row.ExpiresAt)), len(refunds), n.stats().Watches}, []any{false, 0, 0, watch.Stats{}})
+	n.Equal("watches", []any{due.Watches, len(n.leaseWatches(o.Row.ExpiresAt)), len(refunds), n.stats().Watches}, []any{false, 0, 0, checkout.WatchStats{}})
 
 	source.managedPurchase(offerWithHolds(0))
 	_, err = n.l.Join(t.Context(), source.l)
 	n.Check(err)
 	source.watched(ledgertest.Fresh(""))
 	_, err = n.l.Join(t.Context(), source.l)
-	n.Equal("a join of a live watch fails", errors.Is(err, watch.ErrNoTable), true)
+	n.Equal("a join of a live watch fails", errors.Is(err, checkout.ErrNoWatchTable), true)
 	_, err = source.l.Join(t.Context(), n.l)
 	n.Check(err)
 }
@@ -188,12 +186,12 @@ func TestLedgerWithoutTheWatchTable(t *testing.T) {
 func (n node) wantReinserted(paying, sold ledgertest.Offer) {
 	n.Helper()
 	n.await("both checkouts are back", func() bool { return n.stats().PendingPayments == 1 && n.stats().Uncleared == 1 })
-	n.Equal("watches of the sale", n.Get(sold).Watches, []watch.Watch{{Attempt: 1, StartedAt: sold.Sale.Now, Reference: "pay-1"}})
-	var due []watch.Watch
+	n.Equal("watches of the sale", n.Get(sold).Watches, []checkout.Watch{{Attempt: 1, StartedAt: sold.Sale.Now, Reference: "pay-1"}})
+	var due []checkout.Watch
 	for _, lease := range n.leaseWatches(paying.Sale.Now) {
 		due = append(due, lease.Watch)
 	}
-	n.Equal("watches that are due", due, []watch.Watch{{Attempt: 1, StartedAt: paying.Sale.Now, Reference: "pay-1", Live: true}})
+	n.Equal("watches that are due", due, []checkout.Watch{{Attempt: 1, StartedAt: paying.Sale.Now, Reference: "pay-1", Live: true}})
 }
 
 func TestWatchesSurviveAFailover(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
-	"cartd/internal/engine/additions"
 	"cartd/internal/testutil/filetest"
+	"cartd/migrations/additions"
 )
 
 // asThirdRelease removes what release 0.3.0 did not create.

@@ -14,8 +14,8 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
-	"cartd/internal/engine/additions"
 	"cartd/migrations"
+	"cartd/migrations/additions"
 )
 
 // FileName is the name of the ledger file in a data directory.

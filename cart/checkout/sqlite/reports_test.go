@@ -11,7 +11,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/task"
 )
 
 // planner records the query plans of the statements that it runs.
@@ -97,7 +96,7 @@ func TestPollsReadOnlyLiveWatches(t *testing.T) {
 		"Due":          func() error { _, err := l.Due(t.Context(), now, checkout.ID{}, 1); return err },
 		"LeaseWatches": func() error { _, err := l.LeaseWatches(t.Context(), now, 1); return err },
 		"Stats":        func() error { _, err := l.Stats(t.Context()); return err },
-		"Tasks":        func() error { _, err := l.Tasks(t.Context(), task.Query{Limit: 1}, now); return err },
+		"Tasks":        func() error { _, err := l.Tasks(t.Context(), checkout.TaskQuery{Limit: 1}, now); return err },
 		"OpenRefunds":  func() error { _, err := l.OpenRefunds(t.Context(), 1); return err },
 	} {
 		p.plans.Reset()

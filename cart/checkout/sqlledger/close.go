@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/watch"
 )
 
 const (
@@ -43,7 +42,7 @@ const (
 func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
 	ownObstacle := func(row checkout.Row) error {
 		latest := row.Attempts.Started
-		managed := slices.ContainsFunc(row.Watches, func(w watch.Watch) bool { return w.Attempt == latest })
+		managed := slices.ContainsFunc(row.Watches, func(w checkout.Watch) bool { return w.Attempt == latest })
 		if s.Attempt == 0 && managed && row.Pending(s.Now) {
 			return &checkout.PaymentPendingError{Checkout: s.ID, Attempt: latest}
 		}
@@ -109,7 +108,7 @@ func (l *Ledger) compete(
 			return row.Head, checkout.ID{}, err
 		}
 		if owedRefund.yielded() {
-			return row.Head, checkout.ID{}, watch.ErrRefundOwed
+			return row.Head, checkout.ID{}, checkout.ErrRefundOwed
 		}
 		pending := row.Pending(s.Now)
 		ownsClaims := pending && s.Now.Sub(row.ExpiresAt) <= checkout.LatePayment

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"cartd/cart/checkout/internal/dialect"
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.

@@ -10,7 +10,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/privacy"
 )
 
 // The hash of a checkout's email address is stored in a trailer of the column personal. Older releases ignore the trailer,

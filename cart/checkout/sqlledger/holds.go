@@ -7,8 +7,8 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 )
 
 // A checkout has a row in cartd_ledger_holds for each of its holds while it has a reservation, and forever once it is

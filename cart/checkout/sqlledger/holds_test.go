@@ -11,8 +11,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/holdtest"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 )
 
 // A join unites the rows of cartd_ledger_holds, and checks no limits: both ledgers have made their promises. It never copies

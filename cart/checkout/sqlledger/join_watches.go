@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/watch"
 )
 
 // A joined watch is due at once if it is live in the other ledger. A needless check does no harm.
@@ -16,7 +15,7 @@ const mergeWatch = insertWatch + `VALUES (@id, @attempt, @started_at, @expires, 
 		erased = cartd_ledger_watches.erased OR @erased,
 		due_at = coalesce(nullif(@due, 0), cartd_ledger_watches.due_at)`
 
-func joinedWatchArgs(id checkout.ID, w watch.Watch) Args {
+func joinedWatchArgs(id checkout.ID, w checkout.Watch) Args {
 	args := Args{
 		"id": id[:], "attempt": int64(w.Attempt), "started_at": millis(w.StartedAt), "expires": int64(0), "reference": w.Reference,
 		"due": int64(0), "erased": false,
@@ -73,7 +72,7 @@ func (l *Ledger) copyLiveWatches(ctx context.Context, from *Ledger, read func(ro
 			return err
 		}
 		if !asBool(first(stored.Rows)) {
-			return watch.ErrNoTable
+			return checkout.ErrNoWatchTable
 		}
 		return nil
 	})

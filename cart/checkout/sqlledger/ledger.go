@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/hold"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/privacy"
-	"cartd/internal/engine/watch"
 )
 
 // Options holds the settings common to all SQL ledgers.
@@ -120,7 +119,7 @@ type Stats struct {
 	OverduePayments int64     // those of them whose checkout has expired
 	OldestPayment   time.Time // when the oldest of them started
 	SlowPayments    int64     // overdue attempts whose payments have been processing
-	Watches         watch.Stats
+	Watches         checkout.WatchStats
 
 	Retained   int64 // checkouts and erasures that are kept in case of a failover
 	Reinstated int64 // sales, cancellations and payment attempts reinserted after the database lost them

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"cartd/cart/checkout/internal/dialect"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/internal/engine/privacy"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/privacy"
 )
 
 func (s shop) merges(customer string) []privacy.Merge {

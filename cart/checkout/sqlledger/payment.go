@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/watch"
 )
 
 const (
@@ -93,7 +92,7 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 			RETURNING checkout`)
 		row, err := l.decide(ctx, t, s.ID, s.Now)
 		if lacksTable.yielded() {
-			return row, watch.ErrNoTable
+			return row, checkout.ErrNoWatchTable
 		}
 		result.Started = err == nil && len(started.Rows) > 0
 		return row, err
@@ -224,7 +223,7 @@ const (
 // been processing, and @lapsed for the others.
 func withLapses(args Args, now time.Time) Args {
 	args["lapsed"] = millis(now.Add(-checkout.LatePayment))
-	args["slow_lapsed"] = millis(now.Add(-watch.SlowPayment))
+	args["slow_lapsed"] = millis(now.Add(-checkout.SlowPayment))
 	return args
 }
 

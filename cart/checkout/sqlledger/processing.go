@@ -8,7 +8,7 @@ import (
 	"cartd/cart/checkout/internal/dialect"
 )
 
-// A pending attempt whose payment has been processing keeps its reservation for watch.SlowPayment instead of
+// A pending attempt whose payment has been processing keeps its reservation for checkout.SlowPayment instead of
 // checkout.LatePayment. A reservation that has lapsed never comes back, because another checkout may have taken its claims.
 
 const (

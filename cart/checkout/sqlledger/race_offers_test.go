@@ -5,7 +5,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/engine/watch"
 	"cartd/internal/testutil/holdtest"
 )
 
@@ -81,9 +80,9 @@ func (a arena) declined(o ledgertest.Offer) ledgertest.Offer {
 	return o
 }
 
-func (a arena) onlyLease(o ledgertest.Offer) watch.Lease {
+func (a arena) onlyLease(o ledgertest.Offer) checkout.WatchLease {
 	a.Helper()
-	leases := a.leaseWatches(o.Sale.Now.Add(watch.MinInterval))
+	leases := a.leaseWatches(o.Sale.Now.Add(checkout.MinWatchInterval))
 	if len(leases) != 1 {
 		a.Fatalf("got %d leases, want 1", len(leases))
 	}

@@ -9,9 +9,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/hold"
 	"cartd/cart/rules"
-	"cartd/internal/engine/hold"
-	"cartd/internal/engine/watch"
 )
 
 // request is a ledger call that takes part in a race.
@@ -46,7 +45,7 @@ func describe(result string, err error) string {
 		return notFound
 	case errors.Is(err, hold.ErrPaused):
 		return paused
-	case errors.Is(err, watch.ErrRefundOwed):
+	case errors.Is(err, checkout.ErrRefundOwed):
 		return refunded
 	case errors.As(err, new(*checkout.PaymentPendingError)):
 		return reserved
@@ -161,7 +160,7 @@ func leasing(now time.Time) request {
 	}}
 }
 
-func watchEnd(lease watch.Lease) request {
+func watchEnd(lease checkout.WatchLease) request {
 	return request{run: func(ctx context.Context, l *sqlledger.Ledger) (string, error) {
 		_, err := l.EndWatch(ctx, lease)
 		return "", err

@@ -1,8 +1,8 @@
 package sqlledger_test
 
 import (
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/engine/watch"
 )
 
 // settlementRaces are about the requests that follow the start of an attempt.
@@ -58,7 +58,7 @@ var settlementRaces = races{
 	},
 	"the end of a watch meets its restart": func(a arena, o ledgertest.Offer) {
 		lease := a.onlyLease(a.declined(managed(o)))
-		keepingDue := at(o, lease.Until.Add(-watch.MinInterval))
+		keepingDue := at(o, lease.Until.Add(-checkout.MinWatchInterval))
 		a.race(watchEnd(lease), watchRestart(keepingDue)).want("")
 	},
 	"the end of a watch meets its next lease": func(a arena, o ledgertest.Offer) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/engine/watch"
 )
 
 // RecordRefund durably records that the payment of an attempt has bought nothing. It reports false if the attempt has completed
@@ -16,7 +15,7 @@ import (
 // completed the checkout without naming an attempt, because it may have seen this payment. Finally, it is withheld if it first
 // becomes due more than [checkout.LatePayment] after the expiry, because an old copy of a ledger has no other sign of its age.
 // That last rule does not apply to a second charge; see isSecondCharge.
-func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ watch.Refund, owed bool, _ error) {
+func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, now time.Time) (_ checkout.Refund, owed bool, _ error) {
 	const (
 		predatesLoss = "EXISTS (SELECT 1 FROM cartd_ledger_searches WHERE through >= cartd_ledger_watches.started_at AND " +
 			"(region IN ('" + markAccepted + "', '" + markJoining + "') OR region LIKE '" + markRestored + "%'))"
@@ -29,17 +28,17 @@ func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, 
 	)
 	expected, pending := l.expected.get()
 	if pending {
-		return watch.Refund{}, false, checkout.ErrIncomplete
+		return checkout.Refund{}, false, checkout.ErrIncomplete
 	}
 	entries, err := l.entriesOf(ctx, id)
 	if err != nil {
-		return watch.Refund{}, false, err
+		return checkout.Refund{}, false, err
 	}
 
 	args := watchArgs(id, attempt, now)
 	args["entries"] = list(entries)
 	args["late"] = checkout.LatePayment.Milliseconds()
-	args["reviewed"] = (checkout.LatePayment + watch.ReviewPeriod).Milliseconds()
+	args["reviewed"] = (checkout.LatePayment + checkout.RefundReviewPeriod).Milliseconds()
 	withheld := "(NOT (" + expected.intact(args) + ") OR " + predatesLoss + " OR " + soldByHand + " OR " + isLate +
 		" OR (" + isUnknown + " AND NOT erased))"
 
@@ -47,7 +46,7 @@ func (l *Ledger) RecordRefund(ctx context.Context, id checkout.ID, attempt int, 
 	recorded := t.add(args, lockCheckout,
 		updateWatch+record+", withheld = "+withheld+thisWatch+" AND NOT "+hasSold+" RETURNING "+refundColumns)
 	if err := l.db.Run(ctx, t); err != nil || !recorded.yielded() {
-		return watch.Refund{}, false, err
+		return checkout.Refund{}, false, err
 	}
 	return asRefund(recorded.Rows[0]), true, nil
 }
@@ -82,15 +81,15 @@ func (l *Ledger) entriesOf(ctx context.Context, id checkout.ID) ([]checkout.Key,
 
 const refundColumns = "checkout, attempt, reference, refund_since, withheld, " + isRefunding
 
-func asRefund(r []any) watch.Refund {
-	return watch.Refund{
+func asRefund(r []any) checkout.Refund {
+	return checkout.Refund{
 		Checkout: asID(r[0]), Attempt: int(as[int64](r[1])), Reference: as[string](r[2]), Since: asTime(r[3]), Withheld: asBool(r[4]),
 		Processing: asBool(r[5]),
 	}
 }
 
 // OpenRefunds returns the oldest refunds that are owed or withheld, up to limit.
-func (l *Ledger) OpenRefunds(ctx context.Context, limit int) (refunds []watch.Refund, _ error) {
+func (l *Ledger) OpenRefunds(ctx context.Context, limit int) (refunds []checkout.Refund, _ error) {
 	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), Args{"limit": int64(limit)}, "SELECT "+refundColumns+
 		" FROM cartd_ledger_watches WHERE due_at IS NOT NULL AND refund_since IS NOT NULL ORDER BY refund_since LIMIT @limit")
 	for _, r := range rows {
@@ -99,14 +98,14 @@ func (l *Ledger) OpenRefunds(ctx context.Context, limit int) (refunds []watch.Re
 	return refunds, err
 }
 
-// countWatches is a subquery that yields a [watch.Stats].
+// countWatches is a subquery that yields a [checkout.WatchStats].
 const countWatches = `(SELECT count(*), count(CASE WHEN NOT withheld THEN refund_since END), min(CASE WHEN NOT withheld THEN refund_since END),
 	count(CASE WHEN withheld THEN 1 END), count(CASE WHEN ` + owesRefund + ` AND ` + isRefunding + ` THEN 1 END),
 	min(CASE WHEN ` + owesRefund + ` AND NOT ` + isRefunding + ` THEN refund_since END)
 	FROM cartd_ledger_watches WHERE due_at IS NOT NULL) AS watches`
 
-func asWatchStats(r []any) watch.Stats {
-	return watch.Stats{
+func asWatchStats(r []any) checkout.WatchStats {
+	return checkout.WatchStats{
 		Live: as[int64](r[0]), Refunds: as[int64](r[1]), OldestRefund: asTime(r[2]), Withheld: as[int64](r[3]),
 		ProcessingRefunds: as[int64](r[4]), OldestUnaccepted: asTime(r[5]),
 	}

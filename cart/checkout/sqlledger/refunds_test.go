@@ -7,7 +7,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/watch"
 )
 
 // replacedDebit returns an offer whose first attempt has failed. Its clock is a day past the period for late payments.
@@ -75,7 +74,7 @@ func TestLateRefundNeedsAnotherPayer(t *testing.T) {
 			c.complete(c.sold(debit), debit.Row.ExpiresAt.Add(checkout.LatePayment+c.delay))
 			s.Equal(name, s.refund(debit, 1), c.want)
 
-			debit.Sale.Now = debit.Sale.Now.Add(watch.ReviewPeriod)
+			debit.Sale.Now = debit.Sale.Now.Add(checkout.RefundReviewPeriod)
 			s.Equal(name+", a month later", s.refund(debit, 1), c.want)
 		}
 	})
@@ -93,7 +92,7 @@ func TestRefundStaysWithheldDespiteAnotherPayer(t *testing.T) {
 			"UPDATE cartd_ledger_watches SET refund_since = @now, withheld = TRUE WHERE attempt = 1")
 		s.Equal("refund during the review", s.refund(listed, 1), "withheld")
 
-		listed.Sale.Now = listed.Sale.Now.Add(watch.ReviewPeriod)
+		listed.Sale.Now = listed.Sale.Now.Add(checkout.RefundReviewPeriod)
 		s.endWatches(listed.Sale.Now)
 		s.restart(listed, listed.Sale.Now, 1)
 		s.Equal("refund after the review", s.refund(listed, 1), "withheld")

@@ -12,7 +12,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
-	"cartd/internal/engine/watch"
 )
 
 const (
@@ -79,7 +78,7 @@ func (r *Retained) addCheckout(row checkout.Row) {
 	case row.State == checkout.Completed:
 		recent = time.Since(row.CompletedAt) < r.lag+skew
 	case len(row.Watches) > 0:
-		recent = time.Since(row.ExpiresAt) < watch.SlowPayment+skew
+		recent = time.Since(row.ExpiresAt) < checkout.SlowPayment+skew
 	case row.State == checkout.Cancelled, row.Attempts.Started > 0:
 		recent = time.Since(row.ExpiresAt) < checkout.LatePayment+skew
 	}

@@ -3,8 +3,7 @@ package sqlledger
 import (
 	"hash/crc32"
 
-	"cartd/internal/engine/health"
-	"cartd/internal/engine/primary"
+	"cartd/internal/base/pg/primary"
 )
 
 // sharedDatabase is a [Database] on a server that many processes use.
@@ -18,7 +17,7 @@ type sharedDatabase interface {
 	Connections() (pool, allowed int)
 	Rivals() []primary.Rival
 	AwaitingMigration() []string
-	Health() health.Ledger
+	Health() Health
 }
 
 // SetFollower sets whether this process reads and retains the sales of all others, as it does at first. Any other process
@@ -100,11 +99,11 @@ func (l *Ledger) AwaitingMigration() []string {
 }
 
 // Health returns the zero value unless the database is shared. It does not query the database.
-func (l *Ledger) Health() health.Ledger {
+func (l *Ledger) Health() Health {
 	if db, ok := l.db.(sharedDatabase); ok {
 		return db.Health()
 	}
-	return health.Ledger{}
+	return Health{}
 }
 
 // relievedSummary returns the latest summary if other processes are the followers, even if this one has written since.

@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/task"
 )
 
 // tasks reads all tasks of a kind, one a page.
-func (s shop) tasks(kind task.Kind, now time.Time) (all []task.Task, counts map[task.Kind]int64) {
+func (s shop) tasks(kind checkout.TaskKind, now time.Time) (all []checkout.Task, counts map[checkout.TaskKind]int64) {
 	s.Helper()
-	q := task.Query{Kind: kind, Limit: 1}
+	q := checkout.TaskQuery{Kind: kind, Limit: 1}
 	for {
 		page, err := s.l.Tasks(s.Context(), q, now)
 		s.Check(err)
@@ -20,7 +20,7 @@ func (s shop) tasks(kind task.Kind, now time.Time) (all []task.Task, counts map[
 		if !page.More {
 			return all, page.Counts
 		}
-		q.After = page.Tasks[0].Key
+		q.After = page.Tasks[0].TaskKey
 	}
 }
 
@@ -29,8 +29,8 @@ func TestUndeliveredOrderIsATask(t *testing.T) {
 		s := open(t)
 		sold := s.Get(s.Buy(ledgertest.Fresh("")))
 		now := sold.CompletedAt
-		order := task.Task{Key: task.Key{Since: now, Checkout: sold.ID}, Kind: task.OrderUndelivered, OrderID: sold.OrderID}
-		expect := func(when string, at time.Time, retrying int64, cause string, want ...task.Task) {
+		order := checkout.Task{TaskKey: checkout.TaskKey{Since: now, Checkout: sold.ID}, Kind: checkout.TaskOrderUndelivered, OrderID: sold.OrderID}
+		expect := func(when string, at time.Time, retrying int64, cause string, want ...checkout.Task) {
 			t.Helper()
 			got, _ := s.tasks("", at)
 			s.Equal("tasks "+when, got, want)
@@ -45,13 +45,13 @@ func TestUndeliveredOrderIsATask(t *testing.T) {
 			}
 		}
 		expect("at first", now, 0, "")
-		for id, want := range map[[16]byte][]task.Task{sold.ID: {order}, {1}: nil} {
-			page, err := s.l.Tasks(t.Context(), task.Query{Checkout: id, Limit: 10}, now)
+		for id, want := range map[[16]byte][]checkout.Task{sold.ID: {order}, {1}: nil} {
+			page, err := s.l.Tasks(t.Context(), checkout.TaskQuery{Checkout: id, Limit: 10}, now)
 			s.Check(err)
 			s.Equal("the tasks of one checkout", page.Tasks, want)
 			s.Equal("the number of kinds", len(page.Counts), 0)
 		}
-		expect("without a sender", now.Add(task.LateOrder), 0, "", order)
+		expect("without a sender", now.Add(checkout.LateOrder), 0, "", order)
 
 		order.Failure = "status 403"
 		settleAll(sqlledger.Outcome{Progress: sqlledger.Progress{Tries: 1, Failure: order.Failure, Due: now}})
@@ -59,7 +59,7 @@ func TestUndeliveredOrderIsATask(t *testing.T) {
 		settleAll(sqlledger.Outcome{Progress: sqlledger.Progress{Tries: 10, Failure: order.Failure}})
 		expect("after the last retry", now, 0, "", order)
 		settleAll(sqlledger.Outcome{Delivered: true})
-		expect("after the delivery", now.Add(task.LateOrder), 0, "")
+		expect("after the delivery", now.Add(checkout.LateOrder), 0, "")
 	})
 }
 
@@ -79,17 +79,17 @@ func TestOpenRefundsAreTasks(t *testing.T) {
 		const refunding = true
 		s.Check(s.l.RecordProcessing(t.Context(), twice.Row.ID, 2, refunding, now))
 
-		want := []task.Task{
-			{Key: task.Key{Since: lost.Sale.Now, Checkout: lost.Row.ID, Attempt: 1}, Kind: task.RefundWithheld, Reference: "pay 1"},
-			{Key: task.Key{Since: now, Checkout: twice.Row.ID, Attempt: 1}, Kind: task.RefundOwed, Reference: "pay 1"},
-			{Key: task.Key{Since: now, Checkout: twice.Row.ID, Attempt: 2}, Kind: task.RefundProcessing, Reference: "pay 2"},
+		want := []checkout.Task{
+			{TaskKey: checkout.TaskKey{Since: lost.Sale.Now, Checkout: lost.Row.ID, Attempt: 1}, Kind: checkout.TaskRefundWithheld, Reference: "pay 1"},
+			{TaskKey: checkout.TaskKey{Since: now, Checkout: twice.Row.ID, Attempt: 1}, Kind: checkout.TaskRefundOwed, Reference: "pay 1"},
+			{TaskKey: checkout.TaskKey{Since: now, Checkout: twice.Row.ID, Attempt: 2}, Kind: checkout.TaskRefundProcessing, Reference: "pay 2"},
 		}
 		got, _ := s.tasks("", now)
 		s.Equal("all tasks", got, want)
 		for _, only := range want {
 			got, counts := s.tasks(only.Kind, now)
-			s.Equal("tasks of one kind", got, []task.Task{only})
-			s.Equal("counts", counts, map[task.Kind]int64{task.RefundWithheld: 1, task.RefundOwed: 1, task.RefundProcessing: 1})
+			s.Equal("tasks of one kind", got, []checkout.Task{only})
+			s.Equal("counts", counts, map[checkout.TaskKind]int64{checkout.TaskRefundWithheld: 1, checkout.TaskRefundOwed: 1, checkout.TaskRefundProcessing: 1})
 		}
 		s.endWatches(twice.Row.ExpiresAt)
 		got, _ = s.tasks("", now)

@@ -3,7 +3,7 @@ package sqlledger
 import (
 	"context"
 
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 )
 
 // HoldUsages implements [hold.Ledger].

@@ -3,7 +3,7 @@ package sqlledger_test
 import (
 	"testing"
 
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 	"cartd/internal/testutil/holdtest"
 )
 

@@ -11,7 +11,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
-	"cartd/internal/engine/watch"
 )
 
 // A transaction that changes several watches of a checkout locks that checkout first, so it cannot deadlock with a sale. The
@@ -50,29 +49,29 @@ const (
 var hasWatchTable = dialect.Exists(watchesTable)
 
 // asWatch converts a value of packedWatch.
-func asWatch(packed string) watch.Watch {
+func asWatch(packed string) checkout.Watch {
 	var fields [6]string
 	copy(fields[:], strings.SplitN(packed, " ", len(fields)))
 	attempt, _ := strconv.Atoi(fields[0]) // the columns are integers
 	startedAt, _ := strconv.ParseInt(fields[1], 10, 64)
 	flags := fields[3]
-	return watch.Watch{
+	return checkout.Watch{
 		Attempt: attempt, StartedAt: asTime(startedAt), Live: fields[2] != "0", FieldsHash: fields[4], Reference: fields[5],
 		RefundOwed: strings.Contains(flags, "o"), Processing: strings.Contains(flags, "p"), Refunding: strings.Contains(flags, "r"),
 	}
 }
 
 // asWatches converts a value of itsWatches.
-func asWatches(value any) (watches []watch.Watch) {
+func asWatches(value any) (watches []checkout.Watch) {
 	for line := range strings.Lines(as[string](value)) {
 		watches = append(watches, asWatch(strings.TrimSuffix(line, "\n")))
 	}
-	slices.SortFunc(watches, func(a, b watch.Watch) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	slices.SortFunc(watches, func(a, b checkout.Watch) int { return cmp.Compare(a.Attempt, b.Attempt) })
 	return watches
 }
 
 func watchArgs(id checkout.ID, attempt int, now time.Time) Args {
-	return Args{"id": id[:], "attempt": int64(attempt), "now": millis(now), "due": millis(now.Add(watch.MinInterval))}
+	return Args{"id": id[:], "attempt": int64(attempt), "now": millis(now), "due": millis(now.Add(checkout.MinWatchInterval))}
 }
 
 // addNextWatch adds the statement that watches the attempt that s is about to start, if the given WHERE clause holds.
@@ -107,7 +106,7 @@ func (l *Ledger) SetWatchedReference(
 	stored := t.add(args, updateWatch+"reference = @reference, due_at = @due, quiet_since = NULL"+thisWatch+" RETURNING attempt")
 	row, err := l.runAndGet(ctx, t, id)
 	if err == nil && !stored.yielded() {
-		err = watch.ErrNoTable
+		err = checkout.ErrNoWatchTable
 	}
 	return row.Head, err
 }
@@ -127,25 +126,25 @@ func (l *Ledger) RestartWatches(ctx context.Context, id checkout.ID, attempts []
 var nextCheck = func() string {
 	const age = "(@now - CASE WHEN quiet_since IS NOT NULL THEN quiet_since WHEN expires_at <= @now THEN expires_at ELSE started_at END)"
 	next := fmt.Sprintf("(@now + CASE WHEN %[1]s < %[2]d THEN %[2]d WHEN %[1]s > %[3]d THEN %[3]d ELSE %[1]s END)",
-		age, watch.MinInterval.Milliseconds(), watch.MaxInterval.Milliseconds())
+		age, checkout.MinWatchInterval.Milliseconds(), checkout.MaxWatchInterval.Milliseconds())
 	return "CASE WHEN quiet_since IS NULL AND expires_at > @now AND expires_at < " + next + " THEN expires_at ELSE " + next + " END"
 }()
 
 // LeaseWatches returns up to limit watches that are due, and schedules their next checks. The most overdue are chosen.
-func (l *Ledger) LeaseWatches(ctx context.Context, now time.Time, limit int) (leases []watch.Lease, _ error) {
+func (l *Ledger) LeaseWatches(ctx context.Context, now time.Time, limit int) (leases []checkout.WatchLease, _ error) {
 	rows, err := l.run(ctx, Args{"now": millis(now), "limit": int64(limit)}, `WITH due AS MATERIALIZED (
 		SELECT checkout, attempt FROM cartd_ledger_watches WHERE due_at <= @now ORDER BY due_at LIMIT @limit FOR UPDATE SKIP LOCKED) `+
 		updateWatch+"due_at = "+nextCheck+" WHERE (checkout, attempt) IN (SELECT checkout, attempt FROM due) "+
 		"RETURNING checkout, due_at, quiet_since, "+packedWatch)
 	for _, r := range rows {
-		leases = append(leases, watch.Lease{Checkout: asID(r[0]), Until: asTime(r[1]), QuietSince: asTime(r[2]), Watch: asWatch(as[string](r[3]))})
+		leases = append(leases, checkout.WatchLease{Checkout: asID(r[0]), Until: asTime(r[1]), QuietSince: asTime(r[2]), Watch: asWatch(as[string](r[3]))})
 	}
 	return leases, err
 }
 
 // EndWatch ends a watch, unless it has changed since it was leased. It reports whether that has closed a refund that the nodes
 // owed. If the checkout is gone, the watch is deleted, because an erasure must leave no reference.
-func (l *Ledger) EndWatch(ctx context.Context, lease watch.Lease) (refunded bool, _ error) {
+func (l *Ledger) EndWatch(ctx context.Context, lease checkout.WatchLease) (refunded bool, _ error) {
 	const unchanged = thisWatch + " AND coalesce(due_at, 0) = @until AND coalesce(quiet_since, 0) = @quiet"
 	args := Args{"id": lease.Checkout[:], "attempt": int64(lease.Attempt), "until": millis(lease.Until), "quiet": millis(lease.QuietSince)}
 	var t Transaction

@@ -13,10 +13,9 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/engine/watch"
 )
 
-const quiet = watch.MinInterval
+const quiet = checkout.MinWatchInterval
 
 // watched opens an offer, and starts a watched attempt with the reference "pay 1".
 func (s shop) watched(o ledgertest.Offer) ledgertest.Offer {
@@ -51,15 +50,15 @@ func (s shop) sellLatest(o ledgertest.Offer) checkout.Head {
 }
 
 // leaseWatches leases all watches that are due, in the order of their attempts.
-func (s shop) leaseWatches(now time.Time) []watch.Lease {
+func (s shop) leaseWatches(now time.Time) []checkout.WatchLease {
 	s.Helper()
 	leases, err := s.l.LeaseWatches(s.Context(), now, 100)
 	s.Check(err)
-	slices.SortFunc(leases, func(a, b watch.Lease) int { return a.Attempt - b.Attempt })
+	slices.SortFunc(leases, func(a, b checkout.WatchLease) int { return a.Attempt - b.Attempt })
 	return leases
 }
 
-func (s shop) endWatch(lease watch.Lease) (refunded bool) {
+func (s shop) endWatch(lease checkout.WatchLease) (refunded bool) {
 	s.Helper()
 	refunded, err := s.l.EndWatch(s.Context(), lease)
 	s.Check(err)
@@ -108,7 +107,7 @@ func (s shop) refund(o ledgertest.Offer, attempt int) string {
 	return "owed"
 }
 
-func (s shop) watchStats() watch.Stats {
+func (s shop) watchStats() checkout.WatchStats {
 	s.Helper()
 	stats, err := s.l.Stats(s.Context())
 	s.Check(err)
@@ -124,8 +123,8 @@ func TestWatchStartsWithItsAttempt(t *testing.T) {
 		s.wantWatches("while the back end's attempt is pending", o)
 		s.FailPayment(o, 1)
 		s.StartPayment(o)
-		want := watch.Watch{Attempt: 2, StartedAt: o.Sale.Now, Live: true, FieldsHash: "hash"}
-		s.Equal("watches", s.Get(o).Watches, []watch.Watch{want})
+		want := checkout.Watch{Attempt: 2, StartedAt: o.Sale.Now, Live: true, FieldsHash: "hash"}
+		s.Equal("watches", s.Get(o).Watches, []checkout.Watch{want})
 
 		want.Reference = " pay 2 é "
 		head, err := s.l.SetWatchedReference(t.Context(), o.Row.ID, 2, want.Reference, o.Sale.Now)
@@ -133,7 +132,7 @@ func TestWatchStartsWithItsAttempt(t *testing.T) {
 		s.Equal("the attempt's reference", head.Attempts.Reference, want.Reference)
 		o.Sale.FieldsHash = "other"
 		s.StartPayment(o)
-		s.Equal("watches after a repeat", s.Get(o).Watches, []watch.Watch{want})
+		s.Equal("watches after a repeat", s.Get(o).Watches, []checkout.Watch{want})
 
 		rival := o.Rival()
 		rival.Sale.Watched = true
@@ -196,7 +195,7 @@ func TestLeasesDoNotOverlap(t *testing.T) {
 		s.Check(err)
 		s.Equal("the most overdue watch", checkout.ID(first[0].Checkout), oldest.Row.ID)
 
-		var leased [nodes][]watch.Lease
+		var leased [nodes][]checkout.WatchLease
 		var all sync.WaitGroup
 		for i := range leased {
 			all.Go(func() {
@@ -218,10 +217,10 @@ func TestLeasesDoNotOverlap(t *testing.T) {
 func TestOnlyTheLatestLeaseEndsAWatch(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
 		s := open(t)
-		for name, change := range map[string]func(o ledgertest.Offer, lease watch.Lease){
-			"another lease": func(_ ledgertest.Offer, lease watch.Lease) { s.leaseWatches(lease.Until) },
-			"a restart":     func(o ledgertest.Offer, lease watch.Lease) { s.restart(o, lease.Until.Add(-quiet), 1) }, // with the same due time
-			"a refund":      func(o ledgertest.Offer, _ watch.Lease) { s.refund(o, 1) },
+		for name, change := range map[string]func(o ledgertest.Offer, lease checkout.WatchLease){
+			"another lease": func(_ ledgertest.Offer, lease checkout.WatchLease) { s.leaseWatches(lease.Until) },
+			"a restart":     func(o ledgertest.Offer, lease checkout.WatchLease) { s.restart(o, lease.Until.Add(-quiet), 1) }, // with the same due time
+			"a refund":      func(o ledgertest.Offer, _ checkout.WatchLease) { s.refund(o, 1) },
 		} {
 			o := s.watched(ledgertest.Fresh(""))
 			s.FailPayment(o, 1)
@@ -232,7 +231,7 @@ func TestOnlyTheLatestLeaseEndsAWatch(t *testing.T) {
 			s.endWatches(o.Row.ExpiresAt)
 			s.wantWatches("after the next check", o, "pay 1")
 		}
-		s.Equal("statistics", s.watchStats(), watch.Stats{})
+		s.Equal("statistics", s.watchStats(), checkout.WatchStats{})
 	})
 }
 
@@ -280,7 +279,7 @@ func TestOpenRefunds(t *testing.T) {
 		_, _, err := s.l.RecordRefund(t.Context(), owed.Row.ID, 1, owed.Sale.Now.Add(time.Hour))
 		s.Check(err)
 
-		want := []watch.Refund{
+		want := []checkout.Refund{
 			{Checkout: lost.Row.ID, Attempt: 1, Reference: "pay 1", Since: lost.Sale.Now, Withheld: true},
 			{Checkout: owed.Row.ID, Attempt: 1, Reference: "pay 1", Since: owed.Sale.Now},
 		}
@@ -289,9 +288,9 @@ func TestOpenRefunds(t *testing.T) {
 			s.Check(err)
 			s.Equal("open refunds", got, want[:limit])
 		}
-		s.Equal("statistics", s.watchStats(), watch.Stats{Live: 3, Refunds: 1, OldestRefund: owed.Sale.Now, OldestUnaccepted: owed.Sale.Now, Withheld: 1})
+		s.Equal("statistics", s.watchStats(), checkout.WatchStats{Live: 3, Refunds: 1, OldestRefund: owed.Sale.Now, OldestUnaccepted: owed.Sale.Now, Withheld: 1})
 		s.Equal("closed refunds", s.endWatches(owed.Row.ExpiresAt), 1)
-		s.Equal("statistics at the end", s.watchStats(), watch.Stats{})
+		s.Equal("statistics at the end", s.watchStats(), checkout.WatchStats{})
 	})
 }
 

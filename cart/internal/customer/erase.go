@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"cartd/cart/internal/sched"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/privacy"
 )
 
 // UsedElsewhere reports whether something other than the store has erased one of the given cart ids.

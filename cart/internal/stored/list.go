@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/engine/privacy"
 )
 
 // Label holds the kind, updated_at and email_hash columns, by which carts are listed. Older releases write only some of them

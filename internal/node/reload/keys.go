@@ -8,10 +8,10 @@ import (
 	"syscall"
 
 	"cartd/api"
+	"cartd/cart/checkout/webhook"
 	"cartd/gossip"
 	"cartd/internal/keyfile"
 	"cartd/internal/ops/status"
-	"cartd/internal/webhook"
 )
 
 // ClusterKeys returns a [Watch] that calls set whenever the cluster keys in file change. The argument keys is the

@@ -18,7 +18,6 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/engine/watch"
 )
 
 // restoreLedger joins the backup's ledger, if there is one, into the target's. It then queues sold lines to be cleared
@@ -100,7 +99,7 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 		r.soldTwice++
 		r.log.Error("units of a restored sale were also sold by another checkout; review both orders and refund one", "checkout", id.String())
 	}
-	if errors.Is(err, watch.ErrNoTable) {
+	if errors.Is(err, checkout.ErrNoWatchTable) {
 		return fmt.Errorf("the backup has payments of the payment endpoint that are not finished, but %w; "+
 			"run cartd migrate as the owner of the ledger's tables, then run the restore again", err)
 	}

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/watch"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -46,7 +46,7 @@ func TestRestoreExplainsAMissingWatchTable(t *testing.T) {
 	}
 	defer target.Close()
 	err = (&restoration{log: log}).joinCheckouts(t.Context(), source, target, true, io.Discard)
-	if !errors.Is(err, watch.ErrNoTable) || !strings.Contains(err.Error(), "run cartd migrate") {
+	if !errors.Is(err, checkout.ErrNoWatchTable) || !strings.Contains(err.Error(), "run cartd migrate") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -3,7 +3,7 @@ package holdtest
 
 import (
 	"cartd/cart/checkout/ledgertest"
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 )
 
 // Of returns a function that makes holds on one key.

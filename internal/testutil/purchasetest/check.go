@@ -7,7 +7,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/engine/hold"
+	"cartd/cart/hold"
 )
 
 // checker compares a ledger with the results of a purchase's calls.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"cartd/api"
-	"cartd/internal/engine/privacy"
+	"cartd/cart/privacy"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )

@@ -12,7 +12,7 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/rules", "RetryWindow", "30 * time.Second"},
 	{"cart/rules", "CustomerTimeToLive", "2 * time.Minute"},
 	{"cart/checkout", "LatePayment", "30 * time.Second"},
-	{"internal/engine/watch", "SlowPayment", "time.Minute"},
+	{"cart/checkout", "SlowPayment", "time.Minute"},
 	{"cart/checkout", "storedAfter", "30 * time.Second"},
 	{"cart/checkout", "Retention", "2 * time.Minute"},
 	{"cart/checkout", "purgePause", "5 * time.Second"},

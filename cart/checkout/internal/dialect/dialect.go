@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"cartd/internal/engine/additions"
+	"cartd/migrations/additions"
 )
 
 // Syntax describes the SQL of one kind of database.

@@ -1,0 +1,209 @@
+// Package guest finds and erases the data of a shopper who is known only by an email address. It loads each cart's history,
+// and [privacy.GuestHistory] decides what is the guest's.
+//
+// Anyone can enter any address, so a match never includes a customer's cart or checkout.
+package guest
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/privacy"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+// Service finds and erases guests.
+type Service struct {
+	Carts     *cart.Service
+	Checkouts *checkout.Service // nil if there is no ledger
+}
+
+// Data is the stored data of a guest.
+type Data struct {
+	Carts     []store.Listed // without the contents that may be another person's
+	Checkouts []*checkout.Checkout
+	Reminders []privacy.Reminder
+	Uncertain privacy.IDs // neither exported nor erased
+
+	// SameAddress is erased, but not exported. See [privacy.GuestShare].
+	SameAddress []*checkout.Checkout
+
+	exclusive []rules.ID     // the carts, stored or purged, that can be erased whole
+	parts     []store.Listed // the guest's parts of the other carts
+}
+
+// Empty reports whether nothing was found.
+func (d Data) Empty() bool { return len(d.Carts)+len(d.Checkouts)+len(d.Reminders) == 0 }
+
+// Affected returns the carts and checkouts that an erasure changes. A cart may be listed repeatedly.
+func (d Data) Affected() (ids privacy.IDs) {
+	ids.Carts = slices.Clone(d.exclusive)
+	for _, c := range d.parts {
+		ids.Carts = append(ids.Carts, c.ID)
+	}
+	for _, c := range slices.Concat(d.Checkouts, d.SameAddress) {
+		ids.Carts, ids.Checkouts = append(ids.Carts, c.Cart), append(ids.Checkouts, rules.ID(c.ID))
+	}
+	return ids
+}
+
+// Find returns all data of the guest with an email address. Its round trips to the ledger do not grow with each cart.
+// The matches of the address's [privacy.TransitionalForm] are uncertain.
+func (s Service) Find(ctx context.Context, email string) (Data, error) {
+	if email == "" { // the lists would match everyone
+		return Data{}, &rules.Error{Reason: rules.Invalid, Pointer: "/email", Detail: "the parameter email is required"}
+	}
+	d, err := s.find(ctx, email)
+	transitional, ok := privacy.TransitionalForm(email)
+	if err != nil || !ok {
+		return d, err
+	}
+	similar, err := s.find(ctx, transitional)
+	if err != nil {
+		return Data{}, err
+	}
+	d.addUncertain(similar)
+	return d, nil
+}
+
+// addUncertain lists the data of a similar address as uncertain, unless an erasure of d covers it.
+func (d *Data) addUncertain(similar Data) {
+	carts := slices.Clone(similar.Uncertain.Carts)
+	for _, c := range similar.Carts {
+		carts = append(carts, c.ID)
+	}
+	for _, r := range similar.Reminders {
+		carts = append(carts, r.Cart)
+	}
+	checkouts := slices.Concat(checkout.IDsOf(similar.Checkouts), checkout.IDsOf(similar.SameAddress), similar.Uncertain.Checkouts)
+	d.Uncertain.Carts = appendNew(d.Uncertain.Carts, carts, d.exclusive)
+	d.Uncertain.Checkouts = appendNew(d.Uncertain.Checkouts, checkouts, d.Affected().Checkouts)
+}
+
+// appendNew appends the ids that are neither in list nor in except.
+func appendNew(list, ids, except []rules.ID) []rules.ID {
+	seen := make(map[rules.ID]bool)
+	for _, id := range slices.Concat(list, except) {
+		seen[id] = true
+	}
+	for _, id := range ids {
+		if !seen[id] {
+			seen[id] = true
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
+// find returns the data that is stored under the spellings of an address.
+func (s Service) find(ctx context.Context, email string) (d Data, err error) {
+	found, err := s.load(ctx, email)
+	if err != nil {
+		return Data{}, err
+	}
+	spellings := privacy.SpellingsOf(email)
+	for _, c := range found {
+		if err := d.add(c, c.history().Share(spellings)); err != nil {
+			return Data{}, err
+		}
+	}
+	return d, nil
+}
+
+func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
+	for _, r := range c.reminders {
+		if share.Hides {
+			r.Data, err = withoutDetails(r.Data)
+			if err != nil {
+				return err
+			}
+		}
+		d.Reminders = append(d.Reminders, r)
+	}
+	if c.isCustomerCart() {
+		return nil
+	}
+	for _, own := range c.checkouts {
+		if slices.Contains(share.Checkouts, rules.ID(own.ID)) {
+			d.Checkouts = append(d.Checkouts, own)
+		}
+		if slices.Contains(share.SameAddress, rules.ID(own.ID)) {
+			d.SameAddress = append(d.SameAddress, own)
+		}
+	}
+	d.Uncertain.Carts = append(d.Uncertain.Carts, share.Uncertain.Carts...)
+	d.Uncertain.Checkouts = append(d.Uncertain.Checkouts, share.Uncertain.Checkouts...)
+	if share.Visible != nil {
+		d.Carts = append(d.Carts, store.Listed{ID: c.id, State: share.Visible})
+	}
+	if share.Exclusive {
+		d.exclusive = append(d.exclusive, c.id)
+	} else if share.Part != nil {
+		d.parts = append(d.parts, store.Listed{ID: c.id, State: share.Part})
+	}
+	return nil
+}
+
+// Erase erases the result of [Service.Find]. After an error, the caller must repeat both calls. The steps are ordered so that
+// Find still returns whatever remains, and a repeat skips what is done.
+func (s Service) Erase(ctx context.Context, d Data, options privacy.OptionsPolicy, want store.Durability) (privacy.Erasure, error) {
+	result := privacy.Erasure{Affected: d.Affected(), Uncertain: d.Uncertain}
+	// This precedes the options, because lines without them have other ids, and would no longer count as sold.
+	err := forEach(ctx, storeCalls, d.parts, func(ctx context.Context, part store.Listed) error {
+		_, err := s.Carts.ClearPersonal(ctx, part, want)
+		return err
+	})
+	if err != nil {
+		return result, err
+	}
+	if s.Checkouts != nil {
+		result.Options, err = s.Checkouts.EraseOptions(ctx, slices.Concat(d.Checkouts, d.SameAddress), options)
+		if err != nil {
+			return result, err
+		}
+	}
+	err = forEach(ctx, storeCalls, d.exclusive, func(ctx context.Context, id rules.ID) error { return s.Carts.EraseGuest(ctx, id, want) })
+	if err != nil || s.Checkouts == nil {
+		return result, err
+	}
+	return result, s.eraseLedger(ctx, d)
+}
+
+func (s Service) eraseLedger(ctx context.Context, d Data) error {
+	ledger := s.Checkouts.Privacy()
+	var reminded []rules.ID
+	for _, r := range d.Reminders {
+		if !slices.Contains(d.exclusive, r.Cart) {
+			reminded = append(reminded, r.Cart)
+		}
+	}
+	if err := forEach(ctx, ledgerCalls, reminded, ledger.EraseReminders); err != nil {
+		return err
+	}
+	// These come first, because a repeat recognizes them by the addresses in the guest's own checkouts.
+	if err := ledger.Erase(ctx, privacy.IDs{Checkouts: checkout.IDsOf(d.SameAddress)}); err != nil {
+		return err
+	}
+	return ledger.Erase(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: checkout.IDsOf(d.Checkouts)})
+}
+
+// The numbers of concurrent calls. The ledger's few connections also serve sales.
+const storeCalls, ledgerCalls = 16, 4
+
+// forEach calls f for the items, up to limit at a time, until a call fails.
+func forEach[T any](ctx context.Context, limit int, items []T, f func(context.Context, T) error) error {
+	calls, failed := errgroup.WithContext(context.WithoutCancel(ctx))
+	calls.SetLimit(limit)
+	for _, item := range items {
+		if failed.Err() != nil {
+			break
+		}
+		calls.Go(func() error { return f(ctx, item) })
+	}
+	return calls.Wait()
+}
