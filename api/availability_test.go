@@ -15,7 +15,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/internal/base/wire"
-	"cartd/internal/testutil"
 )
 
 // cacheUsage gives the node a cache of the ledger's counts. After stop, the ledger seems to hang.
@@ -67,7 +66,7 @@ func TestShoppersFollowALaunch(t *testing.T) {
 
 		last := m.guestScene()
 		m.pay(last).want(201)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		m.wantStatuses(ofA, "A=in_payment")
 		quoteOf(last).wantOmits(warning)
 		m.complete(last, "").want(200)
@@ -79,10 +78,10 @@ func TestShoppersFollowALaunch(t *testing.T) {
 		m.open(late).want(409).wantOmits(warning)
 
 		m.limit(3)
-		testutil.Sleep(reuseFor)
+		synctest.Sleep(reuseFor)
 		m.wantStatuses(ofA, "A=available")
 		stop()
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		m.wantStatuses(ofA, "A=unknown")
 		quoteOf(greedy).wantOmits(warning)
 		m.limit(2)

@@ -189,7 +189,7 @@ func TestHeartbeatsAndExpiryEvent(t *testing.T) {
 		c := s.create(`{"currency":"EUR"}`)
 		responded := make(chan response)
 		go func() { responded <- s.do("GET", c.path+"/events", "", "Cart-Token", c.token) }()
-		testutil.Sleep(2*heartbeat + heartbeat/2)
+		synctest.Sleep(2*heartbeat + heartbeat/2)
 		ahead.Store(int64(rules.TimeToLive))
 		a := (<-responded).want(http.StatusOK)
 		if _, rest, _ := strings.Cut(string(a.body), "\ndata: {\"id\""); !strings.HasSuffix(rest, "}\n\n:\n\n:\n\n:\n\nevent: cart.expired\ndata: {}\n\n") {

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 func TestRefusedOriginIsLogged(t *testing.T) {
@@ -29,7 +27,7 @@ func TestRefusedOriginIsLogged(t *testing.T) {
 			}
 			for range 90 {
 				preflight(www+strings.Repeat("x", 5000), "POST")
-				testutil.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 			}
 			got := log.String()
 			if strings.Count(got, "origin="+www) != 2 || strings.Count(got, "\n") != 2 || len(got) > 2000 {

@@ -13,7 +13,6 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // from returns a copy of s whose requests come from the given address.
@@ -158,7 +157,7 @@ func TestLimitPages(t *testing.T) {
 			{0, "192.0.2.3", "/unread", 2},
 			{pagePeriod / 2, "192.0.2.1", "/large", 2},
 		} {
-			testutil.Sleep(step.after)
+			synctest.Sleep(step.after)
 			statuses := make(map[int]int)
 			for range 100 {
 				w, r := httptest.NewRecorder(), httptest.NewRequest("GET", step.path, nil)

@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 
 	"cartd/cart"
-	"cartd/internal/testutil"
 )
 
 func TestShoppersWhoShareAnAddress(t *testing.T) {
@@ -66,7 +65,7 @@ func TestSharingDetectorIsBounded(t *testing.T) {
 			if d.add(office, shopper) {
 				t.Fatal("shoppers outside the window were counted")
 			}
-			testutil.Sleep(2 * sharingWindow / manyShoppers)
+			synctest.Sleep(2 * sharingWindow / manyShoppers)
 		}
 		for i := range 3 * maxSuspects {
 			d.add(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 1)

@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // auditedStore adds the audit's bookmark to a queueStore.
@@ -46,13 +45,13 @@ func TestAuditFinishesALoginMergeThatNoQueueLists(t *testing.T) {
 					Store: &auditedStore{queueStore: db}, AuditRate: rate,
 					CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 				})
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				if rate < 0 {
 					wantStoredLines(t, db, "A=1")
 					if _, err := s.StartAudit(t.Context(), 0); err != nil {
 						t.Fatal(err)
 					}
-					testutil.Sleep(time.Minute)
+					synctest.Sleep(time.Minute)
 				}
 				wantStoredLines(t, db, "A=1 B=2")
 				if last := s.Audit().Last; last.Number != 1 || last.Carts != 2 || last.Queued != 1 || last.Rate != DefaultAuditRate {

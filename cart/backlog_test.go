@@ -9,7 +9,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // wantBacklog checks the number of dirty carts in s.Stats, the age of the oldest, and how many are under-replicated.
@@ -34,7 +33,7 @@ func TestBacklogCountsUnsavedCarts(t *testing.T) {
 		c := createUnsaved(t, s, peers)
 		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
-		testutil.Sleep(200 * time.Millisecond)
+		synctest.Sleep(200 * time.Millisecond)
 		wantBacklog(t, s, 2, 200*time.Millisecond, 0)
 
 		s.Mark(9, c.id, watermark{stored: extentOf(c.read())}.encode())
@@ -63,12 +62,12 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		c := createUnsaved(t, s, peers)
 		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[0]))
-		testutil.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		deliver(t, s, x.id, payload(x.deltas[1]))
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(1)
 		wantResponse(t, add, "A=3")
-		testutil.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		wantBacklog(t, s, 2, time.Minute, 0)
 		stats := s.Stats()
 		if since := time.Since(stats.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(stats.StalledBy, store.ErrUnavailable) {
@@ -85,11 +84,11 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		peers.setPeers(0)
 		later := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, later.id, payload(later.deltas[0]))
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantBacklog(t, s, 3, time.Minute+time.Second, 3)
 		release()
-		testutil.Sleep(time.Second)
-		testutil.Sleep(minPause + 2*flushTick) // if the stalled commit has the cart's first write, the second needs another flush
+		synctest.Sleep(time.Second)
+		synctest.Sleep(minPause + 2*flushTick) // if the stalled commit has the cart's first write, the second needs another flush
 		wantBacklog(t, s, 0, 0, 0)
 		if stats := s.Stats(); !stats.StalledSince.IsZero() || stats.StalledBy != nil || stats.Commits.Count == 0 {
 			t.Errorf("%+v", stats)
@@ -106,7 +105,7 @@ func TestFailedWriteIsUnderReplicated(t *testing.T) {
 		release := db.failUnavailable("unreachable")
 		add, again := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		wantBacklog(t, s, 1, 0, 0)
-		testutil.Sleep(giveUpOnPeers + time.Second)
+		synctest.Sleep(giveUpOnPeers + time.Second)
 		for _, responses := range []<-chan response{add, again} {
 			if a := <-responses; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 				t.Errorf("%+v", a)
@@ -131,7 +130,7 @@ func TestSlowWriteIsNotUnderReplicated(t *testing.T) {
 		c := createUnsaved(t, s, peers)
 		defer db.failUnavailable("busy")()
 		add := c.begin("", addN("A", 1))
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantBacklog(t, s, 1, time.Second, 0)
 		peers.acknowledge(1)
 		wantResponse(t, add, "A=3")
@@ -148,7 +147,7 @@ func TestBacklogOfAStandaloneNode(t *testing.T) {
 		entered, release := db.blockCommits()
 		add := c.begin("", addN("A", 1))
 		<-entered
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantBacklog(t, s, 1, time.Second, 0)
 		release()
 		wantResponse(t, add, "A=1")
@@ -167,7 +166,7 @@ func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 		defer db.failUnavailable("unreachable")()
 		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
-		testutil.Sleep(6 * time.Second)
+		synctest.Sleep(6 * time.Second)
 		s.Lost(9)
 		peers.setDead(9)
 		wantBacklog(t, s, 1, 6*time.Second, 1)
@@ -193,7 +192,7 @@ func TestTakeUpWithAWrongClock(t *testing.T) {
 		}
 		clock.set(0)
 		for i := 0; !s.Saved(c.id) && i < 100; i++ {
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if !s.Saved(c.id) || db.state(c.id) == nil {
 			t.Errorf("got saved %v, stored %v; want both", s.Saved(c.id), db.state(c.id) != nil)

@@ -9,7 +9,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // startBlocked starts a node without a database, and returns a cart with one durable unit of A and one failed add of it.
@@ -36,7 +35,7 @@ func TestFailedWritesAreBounded(t *testing.T) {
 
 		// The peers stay linked and silent, and no new write can ask the region that has become reachable.
 		peers.setRemoteNodes(1)
-		testutil.Sleep(resendAfter)
+		synctest.Sleep(resendAfter)
 		asked := peers.takeRemoteSends()
 		if len(asked) != 1 {
 			t.Fatalf("the remote region got %d requests to hold the cart, want 1", len(asked))
@@ -90,7 +89,7 @@ func TestOneFailedWriteIsNotResentToRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, peers := startBlocked(t, Options{})
 		peers.setRemoteNodes(1)
-		testutil.Sleep(2 * resendAfter)
+		synctest.Sleep(2 * resendAfter)
 		if asked := peers.takeRemoteSends(); len(asked) > 0 {
 			t.Errorf("the remote region got %d requests to hold the cart", len(asked))
 		}
@@ -104,7 +103,7 @@ func TestRetryAsksAReturningRegion(t *testing.T) {
 
 		peers.setRemoteNodes(1)
 		wantReason(t, (<-c.begin("key", addN("A", 1))).err, rules.NotDurable)
-		testutil.Sleep(2 * resendAfter)
+		synctest.Sleep(2 * resendAfter)
 		asked := peers.takeRemoteSends()
 		if len(asked) != 1 {
 			t.Fatalf("the remote region got %d requests to hold the cart, want 1", len(asked))
@@ -123,7 +122,7 @@ func TestReturningRegionUnblocksAFullNode(t *testing.T) {
 		c.wantRejectedAtOnce(t, "memory budget")
 
 		peers.setRemoteNodes(1)
-		testutil.Sleep(resendAfter + time.Second)
+		synctest.Sleep(resendAfter + time.Second)
 		for _, asked := range peers.takeRemoteSends() {
 			asked.held(77)
 		}
@@ -172,13 +171,13 @@ func TestPeersChangesBehindAFailedWriteAreFolded(t *testing.T) {
 				d, state = author{t, 78, time.Now()}.step(state, addN("B", 1))
 				deliver(t, c.s, c.id, payload(d))
 				if i%10 == 0 {
-					testutil.Sleep(2 * giveUpAfter) // an unconfirmed change is abandoned meanwhile
+					synctest.Sleep(2 * giveUpAfter) // an unconfirmed change is abandoned meanwhile
 				}
 				c.s.Mark(9, c.id, watermark{durable: extentOf(state)}.encode())
 				c.want(fmt.Sprint("A=1 B=", i+1))
 			}
 
-			testutil.Sleep(resendAfter + time.Second)
+			synctest.Sleep(resendAfter + time.Second)
 			pending, watched := inspect(c.s, c.id).Pending, c.s.table.Inspect().Escalating()
 			if pending != 2 || watched > 2 {
 				t.Errorf("%d changes are pending and %d are watched, want the failed one and one more", pending, watched)
@@ -247,7 +246,7 @@ func TestAcknowledgementCoversOnlyItsPayload(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		evict(t, s, c.id)
 
 		add := c.begin("", addN("A", 1))
@@ -289,7 +288,7 @@ func TestSafeChangeWaitsForAnAbandonedCreation(t *testing.T) {
 		deliver(t, s, x.id, whole(x.states[1]))
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
-		testutil.Sleep(giveUpOnPeers)
+		synctest.Sleep(giveUpOnPeers)
 
 		safe, _ := author{t, 5, time.Now()}.step(x.states[1], addN("B", 1))
 		s.Arrive("us", true, x.id, payload(safe))

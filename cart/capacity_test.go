@@ -10,7 +10,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func startSmallRegion(t *testing.T) *meshRegion {
@@ -85,7 +84,7 @@ func TestWritesResumeAfterFullMemory(t *testing.T) {
 			for range 5 {
 				w.addToAll()
 			}
-			testutil.Sleep(resendAfter)
+			synctest.Sleep(resendAfter)
 			if after := w.memory(); after > before {
 				t.Errorf("rejected writes grew the nodes from %d to %d bytes", before, after)
 			}
@@ -153,7 +152,7 @@ func TestFullNodeServesAllButEdits(t *testing.T) {
 			c.keyed("first", addN("A", 1))
 			customer := &client{t: t, s: s, id: wantAddAs(t, s, "ada", "A", "A=1")}
 			createLong(t, s).do(addLines(400, 100)...)
-			testutil.Sleep(commitsFail)
+			synctest.Sleep(commitsFail)
 			c.wantRejectedAtOnce(t, "memory budget")
 
 			if err := request(t, c, customer); err != nil {
@@ -180,11 +179,11 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		r := startRegion(t)
 		for range 20 {
 			create(t, r.first(), addLines(0, 20)...)
-			testutil.Sleep(2 * minPause)
+			synctest.Sleep(2 * minPause)
 		}
 		r.db.set(databaseDead)
 		c := create(t, r.first())
-		testutil.Sleep(commitsFail)
+		synctest.Sleep(commitsFail)
 
 		c.do(addLines(0, 100)...)
 		c.do(addLines(100, 100)...)
@@ -198,7 +197,7 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		r := startRegion(t)
 		r.db.latency.Store(int64(time.Minute))
 		c := createLong(t, r.first())
-		testutil.Sleep(commitsFail)
+		synctest.Sleep(commitsFail)
 
 		c.do(addLines(400, 100)...)
 		wantAccepted(t, c)
@@ -211,10 +210,10 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		defer closeWithoutWaiting(t, s)
 		c := createLong(t, s)
 		c.do(addLines(400, 100)...)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 
 		s.Mark(1, c.id, watermark{stored: extentOf(c.read())}.encode())
-		testutil.Sleep(commitsFail)
+		synctest.Sleep(commitsFail)
 		wantAccepted(t, c)
 	})
 
@@ -222,13 +221,13 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		r := startRegion(t)
 		r.nodes[0].store.cutOff.Store(true)
 		c := createLong(t, r.first())
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 
 		c.do(addLines(400, 100)...)
 		wantAccepted(t, c)
 
 		r.db.set(databaseDead)
-		testutil.Sleep(12 * time.Second)
+		synctest.Sleep(12 * time.Second)
 		c.wantRejectedAtOnce(t, "memory budget")
 	})
 }
@@ -247,12 +246,12 @@ func TestSpilledChangesLoadAboveTheBudget(t *testing.T) {
 			if err := successor.TakeUp(id, payload); err != nil {
 				t.Error(err)
 			}
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			return true
 		})
 
 		release()
-		testutil.Sleep(commitsFail)
+		synctest.Sleep(commitsFail)
 		for id, skus := range w.acked {
 			if slices.ContainsFunc(skus, func(sku string) bool { return quantityOf(db.state(id), sku) != 1 }) {
 				t.Errorf("cart %v has lost an acknowledged add", id)

@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // Timers and deadlines are not affected by steps of the wall clock.
@@ -26,7 +25,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 				c := create(t, s)
 				c.begin("", addN("A", 1)) // still pending when the clock is stepped
 				clock.set(step)
-				testutil.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 				defer cancel()
 				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
@@ -38,7 +37,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 					peers.acknowledge(len(peers.sent) - 1)
 					<-w
 				}
-				testutil.Sleep(10 * time.Second)
+				synctest.Sleep(10 * time.Second)
 				if n := s.table.Inspect().Escalating(); n > 0 {
 					t.Errorf("the flusher still watches %d changes that became safe long ago", n)
 				}
@@ -130,14 +129,14 @@ func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 				s := start(t, Options{Store: db, Now: clock.Now})
 				var carts []*client
 				for _, step := range steps {
-					testutil.Sleep(2 * time.Second)
+					synctest.Sleep(2 * time.Second)
 					carts = append(carts, create(t, s, addN("A", 1)))
 					clock.set(step)
 					for _, c := range carts {
 						c.want("A=1")
 					}
 				}
-				testutil.Sleep(2 * tick)
+				synctest.Sleep(2 * tick)
 				for _, c := range carts {
 					c.want("A=1")
 					if left := time.Until(db.state(c.id).Lifetime.Expires.Time()); left < rules.TimeToLive-time.Minute {
@@ -185,7 +184,7 @@ func TestMajorityAheadExpiresNoCart(t *testing.T) {
 		s := start(t, sharedOptions(db, peers))
 		deliver(t, s, x.id, whole(x.states[1]))
 		outvoted.Store(true)
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if _, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil); err != nil {
 			t.Error(err)
 		}

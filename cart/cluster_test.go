@@ -60,7 +60,7 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 	for range 4 {
 		g.join()
 	}
-	testutil.Sleep(time.Millisecond)
+	synctest.Sleep(time.Millisecond)
 	var clients []*client
 	for i := range carts {
 		clients = append(clients, create(t, g.nodes[i%len(g.nodes)].s))
@@ -289,7 +289,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 					for range o.nodes {
 						g.join()
 					}
-					testutil.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 					if o.away {
 						g.store.failCommits(store.ErrUnavailable)
 						g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
@@ -300,7 +300,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 					for range 20 {
 						c := create(t, g.nodes[0].s)
 						if resident {
-							testutil.Sleep(100 * time.Millisecond)
+							synctest.Sleep(100 * time.Millisecond)
 							c.at(g.nodes[1].s).read()
 						}
 						clients, want = append(clients, c), append(want, 3)
@@ -311,9 +311,9 @@ func TestCartsOfADeadNode(t *testing.T) {
 					}
 					writing.Wait()
 					g.kill(g.nodes[0])
-					testutil.Sleep(readableIn / 2)
+					synctest.Sleep(readableIn / 2)
 					g.repairAll() // the dead node's last watermark may have reached only one peer
-					testutil.Sleep(readableIn / 2)
+					synctest.Sleep(readableIn / 2)
 					g.wantReadable(clients, want)
 				})
 			})
@@ -338,7 +338,7 @@ func TestClusterRestart(t *testing.T) {
 					for range o.nodes {
 						g.join()
 					}
-					testutil.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 					var clients []*client
 					var want []int64
 					for i := range 20 {
@@ -346,14 +346,14 @@ func TestClusterRestart(t *testing.T) {
 						c.do(addN("A", 2))
 						clients, want = append(clients, c), append(want, 2)
 					}
-					testutil.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 					before := g.liveNodes()
 					for _, n := range before {
 						g.kill(n)
 					}
 					for i, n := range before[:o.tolerate+1] {
 						again := g.joinWith(n.store.fakeStore)
-						testutil.Sleep(time.Second)
+						synctest.Sleep(time.Second)
 						for _, c := range clients {
 							if _, err := again.s.Read(t.Context(), c.id, c.access(), nil); asked && i < o.tolerate && err == nil {
 								t.Fatalf("%d of %d nodes serve a write that may have failed", i+1, o.nodes)
@@ -364,10 +364,10 @@ func TestClusterRestart(t *testing.T) {
 						}
 					}
 					g.repairAll()
-					testutil.Sleep(readableIn)
+					synctest.Sleep(readableIn)
 					g.wantReadable(clients, want)
 					g.kill(g.liveNodes()[0])
-					testutil.Sleep(readableIn)
+					synctest.Sleep(readableIn)
 					g.wantReadable(clients, want)
 				})
 			})

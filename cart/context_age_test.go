@@ -7,7 +7,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // contextOfLostCart returns the context of a customer cart that was written at the given time, and that no node has.
@@ -62,7 +61,7 @@ func TestContextOfPurgedCartInCluster(t *testing.T) {
 		check(expired, current, undated)
 		executeAsAnn(t, s, id, addN("A", 1))
 		check(expired, current, undated)
-		testutil.Sleep(2 * creationLag)
+		synctest.Sleep(2 * creationLag)
 		check(undated, current)
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // queueStore adds review queues to a fakeStore. Its put method adds no entries, like an earlier release.
@@ -119,7 +118,7 @@ func withLogins(t *testing.T, n int) (db *queueStore, guests []rules.ID) {
 		mergeIntoAnnCart(t, s, guest)
 		guests = append(guests, guest.id)
 	}
-	testutil.Sleep(2 * time.Second)
+	synctest.Sleep(2 * time.Second)
 	if err := s.Close(t.Context()); err != nil || db.length(store.CustomerQueue) > 0 {
 		t.Fatalf("Close = %v with %d entries queued, want none", err, db.length(store.CustomerQueue))
 	}
@@ -150,7 +149,7 @@ func TestStartDoesNotReviewSettledCarts(t *testing.T) {
 			}
 			return rules.WireSelling
 		}})
-		testutil.Sleep(5 * time.Minute)
+		synctest.Sleep(5 * time.Minute)
 		if loads.Load() > 0 || db.lists.Load() > 0 || db.polls.Load() > 11 {
 			t.Errorf("got %d loads, %d lists and %d polls, want only a poll every 30 s", loads.Load(), db.lists.Load(), db.polls.Load())
 		}
@@ -170,13 +169,13 @@ func TestQueuedLateWriteIsSavedBeforeItsEntryIsRemoved(t *testing.T) {
 			return nil
 		}
 		s := db.start(t, Options{Shared: true, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		wantAnnCart(t, s, annCart, "A=1 B=2")
 		if n := db.length(store.CustomerQueue); n != 1 || s.Stats().PendingReviews != 1 {
 			t.Errorf("got %d entries and %d pending reviews while only peers hold the repair, want 1", n, s.Stats().PendingReviews)
 		}
 		down.Store(false)
-		testutil.Sleep(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		wantStoredLines(t, db, "A=1 B=2")
 		if n := db.length(store.CustomerQueue); n != 0 || s.Stats().PendingReviews != 0 {
 			t.Errorf("got %d entries and %d pending reviews after the repair, want none", n, s.Stats().PendingReviews)
@@ -190,9 +189,9 @@ func TestQueuedLateWriteIsMissingFromTheCartInMemory(t *testing.T) {
 		s := db.start(t, Options{})
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		db.save(t, guest.id, lateWrite(t, db, guest.id))
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		wantStoredLines(t, db, "A=1 B=2")
 	})
 }
@@ -214,9 +213,9 @@ func TestFailingEntriesDoNotBlockOthers(t *testing.T) {
 			return nil
 		}
 		db.start(t, Options{})
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantStoredLines(t, db, "A=1 B=2")
-		testutil.Sleep(5 * time.Minute)
+		synctest.Sleep(5 * time.Minute)
 		if n, tries := db.length(store.CustomerQueue), failures.Load()/failing; n != failing || tries < 5 || tries > 12 {
 			t.Errorf("got %d entries after %d tries each, want %d after about 10", n, tries, failing)
 		}
@@ -255,7 +254,7 @@ func TestQueuedCartsOfAnErasedCustomerAreErased(t *testing.T) {
 					}
 					return nil
 				}})
-				testutil.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 				if customer, guest := db.state(annCart).Erased, db.state(guests[0]).Erased; !customer || !guest || db.length(store.CustomerQueue) > 0 {
 					t.Errorf("customer cart erased: %v, guest cart erased: %v, entries left: %d", customer, guest, db.length(store.CustomerQueue))
 				}
@@ -269,7 +268,7 @@ func TestAllCartsAreReviewedWhileOldNodesRun(t *testing.T) {
 		db, guests := withLogins(t, 1)
 		db.put(guests[0], lateWrite(t, db, guests[0]))
 		s := db.start(t, Options{Wire: func() uint64 { return rules.WireCustomers }})
-		testutil.Sleep(15 * time.Second)
+		synctest.Sleep(15 * time.Second)
 		wantStoredLines(t, db, "A=1 B=2")
 		if s.QueuesSuffice() {
 			t.Error("QueuesSuffice = true while old nodes run")
@@ -287,7 +286,7 @@ func TestAuditFindsWorkThatWasNeverQueued(t *testing.T) {
 			if got, err := s.customers.Audit(t.Context(), rules.ID{}, rules.LastID, versions); err != nil || got.Queued != queued {
 				t.Fatalf("Audit = %+v, %v; want %d queued", got, err, queued)
 			}
-			testutil.Sleep(3 * time.Second)
+			synctest.Sleep(3 * time.Second)
 		}
 		audit(0)
 		db.put(guests[0], lateWrite(t, db, guests[0]))
@@ -314,7 +313,7 @@ func TestErasuresAreDiscardedOnlyWithoutALedger(t *testing.T) {
 			if s := db.start(t, Options{}); ledgers > 0 {
 				_, _ = s.QueuedErasures(t.Context(), 0, 1)
 			}
-			testutil.Sleep(61 * time.Minute)
+			synctest.Sleep(61 * time.Minute)
 			if db.length(store.ErasureQueue) != ledgers {
 				t.Errorf("got %d entries with %d ledgers", db.length(store.ErasureQueue), ledgers)
 			}

@@ -12,7 +12,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 var annAccess = Access{Customer: "ann"}
@@ -97,7 +96,7 @@ func TestResidentCustomerCartIsCompacted(t *testing.T) {
 			guests = append(guests, guest.id)
 			mergeIntoAnnCart(t, s, guest)
 			executeAsAnn(t, s, id, remove("B"))
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		wantAnnCart(t, s, id, "A=1")
 		state := db.state(id)
@@ -166,10 +165,10 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 		s, id := startWithCustomers(t, db, Options{})
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		db.put(guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
 		s, _ = startWithCustomers(t, db, Options{})
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantAnnCart(t, s, id, "B=2")
 
 		var calls atomic.Int64
@@ -180,7 +179,7 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 			}
 			return nil
 		}})
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if !db.state(guest.id).Erased || calls.Load() != 2 {
 			t.Errorf("got the guest cart %+v after %d calls of GuestErased, want a tombstone after 2", db.state(guest.id), calls.Load())
 		}

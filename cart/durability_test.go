@@ -13,7 +13,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func TestPeerAcknowledgements(t *testing.T) {
@@ -51,7 +50,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 		}
 		peers.acknowledge(0) // a late acknowledgement
 		peers.acknowledge(4)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if r := inspect(c.s, c.id); !r.Clean {
 			t.Error("the cart is dirty after the commit")
 		}
@@ -163,7 +162,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		write := c.begin("k", addN("A", 1))
-		testutil.Sleep(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		if linesOf(db.state(c.id)) != "A=2" {
 			t.Error("the write is not in the local store")
 		}
@@ -191,17 +190,17 @@ func TestPendingWritesAreResent(t *testing.T) {
 		c := x.client(t, s)
 		for range 2 {
 			write := c.begin("", addN("A", 1))
-			testutil.Sleep(giveUpAfter + 2*flushTick)
+			synctest.Sleep(giveUpAfter + 2*flushTick)
 			wantReason(t, (<-write).err, rules.NotDurable)
 		}
 		c.want("A=1")
-		testutil.Sleep(resendAfter + 3*flushTick)
+		synctest.Sleep(resendAfter + 3*flushTick)
 		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(inspect(s, c.id).Latest)) {
 			t.Fatalf("got %d payloads, want two deltas and then the whole cart", len(peers.sent))
 		}
 		peers.acknowledge(2)
 		c.want("A=3")
-		testutil.Sleep(2 * resendAfter)
+		synctest.Sleep(2 * resendAfter)
 		if len(peers.sent) != 3 {
 			t.Error("a durable cart was resent")
 		}
@@ -258,14 +257,14 @@ func TestOtherRegionsConfirmALocalStore(t *testing.T) {
 				wantReason(t, err, rules.Unavailable)
 				if !reachableAtLoad {
 					peers.setRemoteNodes(1)
-					testutil.Sleep(flush.ResendAfter + time.Second)
+					synctest.Sleep(flush.ResendAfter + time.Second)
 				}
 				if n := len(peers.takeRemoteSends()); n != 1 {
 					t.Fatalf("the other regions were asked %d times, want once", n)
 				}
 
 				// That request gets no receipt.
-				testutil.Sleep(flush.ResendAfter + time.Second)
+				synctest.Sleep(flush.ResendAfter + time.Second)
 				again := peers.takeRemoteSends()
 				if len(again) != 1 || again[0].durable {
 					t.Fatalf("got the requests %+v, want one to hold the cart", again)
@@ -310,7 +309,7 @@ func TestNonOwnerSavesAnUnconfirmedChangeWithoutItsBase(t *testing.T) {
 		peers.serveFetch(x.id, x.states[2])
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		s.Keep(noSlots, noSlots)
-		testutil.Sleep(3 * tick)
+		synctest.Sleep(3 * tick)
 		if !s.Saved(x.id) {
 			t.Error("the change is still unsaved")
 		}
@@ -343,16 +342,16 @@ func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 			s := start(t, o)
 			if shared {
 				db.failCommits(store.ErrUnavailable)
-				testutil.Sleep(time.Second) // so that no commit counts as recent
+				synctest.Sleep(time.Second) // so that no commit counts as recent
 			}
 			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, whole(x.states[1]))
 			answer := x.client(t, s).begin("", addN("B", 1))
-			testutil.Sleep(spreadAfter - flushTick)
+			synctest.Sleep(spreadAfter - flushTick)
 			if len(peers.spreads()) > 0 {
 				t.Errorf("shared %t: the cart was spread while its owners may only be busy", shared)
 			}
-			testutil.Sleep(3 * flushTick)
+			synctest.Sleep(3 * flushTick)
 			spread := peers.spreads()
 			if len(spread) != 1 {
 				t.Fatalf("shared %t: got %d spread payloads, want 1", shared, len(spread))
@@ -383,13 +382,13 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 					defer db.failCommits(nil)
 				}
 				write := c.begin("", addN("B", 1))
-				testutil.Sleep(time.Millisecond)
+				synctest.Sleep(time.Millisecond)
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[2])); !held {
 					t.Fatal("the peer's change is not held")
 				}
 				peers.setPeers(0)
 				s.Lost(9)
-				testutil.Sleep(readableIn)
+				synctest.Sleep(readableIn)
 				wantReason(t, (<-write).err, rules.NotDurable)
 				c.want("A=2")
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[3])); !held {
@@ -413,7 +412,7 @@ func TestSafeChangesAreNotWatched(t *testing.T) {
 		peers := newFakeReplicator()
 		s := start(t, sharedOptions(newFakeStore(), peers))
 		createUnsaved(t, s, peers)
-		testutil.Sleep(hedgeAfter + 2*flushTick)
+		synctest.Sleep(hedgeAfter + 2*flushTick)
 		if s.table.Inspect().Escalating() > 0 {
 			t.Error("a safe change is still watched")
 		}

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // testCluster connects several Services in memory. Their messages are delayed, reordered and sometimes lost.
@@ -322,17 +322,17 @@ func (g *testCluster) settle() {
 	for _, n := range g.liveNodes() {
 		n.s.Keep(allSlots, noSlots)
 	}
-	testutil.Sleep(5 * time.Second)
+	synctest.Sleep(5 * time.Second)
 	for range 3 {
 		g.repairAll()
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 	}
 	for _, n := range g.liveNodes() {
 		if err := n.s.Flush(g.t.Context()); err != nil {
 			g.t.Errorf("Flush: %v", err)
 		}
 	}
-	testutil.Sleep(2 * idleTicks * tick) // a lost watermark is repeated with the next save
+	synctest.Sleep(2 * idleTicks * tick) // a lost watermark is repeated with the next save
 	var first *node
 	for _, n := range g.liveNodes() {
 		checkMemory(g.t, n.s)

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 const (
@@ -79,7 +79,7 @@ func startThreeRegions(t *testing.T, euNodes int) (m *mesh, eu, us, asia *meshRe
 	m = newMesh(t)
 	eu, us, asia = m.region("eu").start(euNodes), m.region("us").start(1), m.region("asia").start(1)
 	m.connect(eu, us, asia)
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 	return m, eu, us, asia
 }
 

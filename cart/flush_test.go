@@ -11,7 +11,6 @@ import (
 
 	"cartd/cart/internal/source"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // The first owner saves a cart after the flush pause, and further owners later. No owner saves a cart that a peer has
@@ -23,12 +22,12 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			peers.rank = rank
 			s := start(t, sharedOptions(db, peers))
 			c, other := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
-			testutil.Sleep(want - flushTick)
+			synctest.Sleep(want - flushTick)
 			if db.state(c.id) != nil {
 				t.Errorf("owner %d saved before %v", rank, want)
 			}
 			s.Mark(9, other.id, watermark{stored: extentOf(other.read())}.encode())
-			testutil.Sleep(3 * flushTick)
+			synctest.Sleep(3 * flushTick)
 			if got := db.state(c.id); got == nil || linesOf(got) != "A=2" {
 				t.Errorf("owner %d did not save within %v", rank, want)
 			}
@@ -38,7 +37,7 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			if r := inspect(s, other.id); !r.Clean {
 				t.Error("a cart that a peer saved is not clean")
 			}
-			testutil.Sleep(5 * time.Second)
+			synctest.Sleep(5 * time.Second)
 			wantNothingUnsaved(t, s)
 		})
 	}
@@ -53,9 +52,9 @@ func TestCartsShareACommit(t *testing.T) {
 		s := start(t, sharedOptions(db, peers))
 		for range 10 {
 			createUnsaved(t, s, peers)
-			testutil.Sleep(flushEarly / 10)
+			synctest.Sleep(flushEarly / 10)
 		}
-		testutil.Sleep(minPause)
+		synctest.Sleep(minPause)
 		wantNothingUnsaved(t, s)
 		n := 0
 		times.Range(func(any, any) bool { n++; return true })
@@ -93,11 +92,11 @@ func TestLostHolderExpeditesFlushes(t *testing.T) {
 		s.Lost(9)
 		release()
 		checkQueues(t, s)
-		testutil.Sleep(lossStagger - flushTick)
+		synctest.Sleep(lossStagger - flushTick)
 		if db.state(c.id) != nil {
 			t.Error("the second owner saved before lossStagger had passed")
 		}
-		testutil.Sleep(3 * flushTick)
+		synctest.Sleep(3 * flushTick)
 		if db.state(c.id) == nil || db.state(x.id) == nil || linesOf(db.state(busy.id)) != "A=3" {
 			t.Error("changes that the lost holder may have had are not saved")
 		}
@@ -125,12 +124,12 @@ func TestFlush(t *testing.T) {
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(2)
 		wantResponse(t, add, "A=3")
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if done.Load() {
 			t.Fatal("Flush returned before the commit")
 		}
 		release()
-		testutil.Sleep(5 * flushTick) // for both commits, and for Flush to notice them
+		synctest.Sleep(5 * flushTick) // for both commits, and for Flush to notice them
 		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
 			t.Error("Flush has not returned, or not everything is saved")
 		}
@@ -149,7 +148,7 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 		go func() { flushed <- s.Flush(t.Context()) }()
 		<-entered
 		peers.handedOver.Store(false)
-		testutil.Sleep(10 * giveUpAfter)
+		synctest.Sleep(10 * giveUpAfter)
 		select {
 		case err := <-flushed:
 			t.Fatalf("Flush returned %v before the write was handed over", err)

@@ -8,7 +8,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // testFollower adds assertions to a Follower.
@@ -124,7 +123,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		db.put(x.id, x.states[1])
 		f := x.client(t, s).follow(t, "A=1")
 		f.wantNothing()
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, x.id) {
 			t.Error("the cart is not idle")
 		}
@@ -135,7 +134,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		f.want("A=2")
 
-		testutil.Sleep(3 * idleTicks * tick) // until the cart is saved
+		synctest.Sleep(3 * idleTicks * tick) // until the cart is saved
 		if !evictOne(s, x.id) {
 			t.Fatal("the cart cannot be evicted")
 		}
@@ -166,7 +165,7 @@ func TestFollowersOfALostSlot(t *testing.T) {
 			t.Errorf("the subscription ended after %v, want 500ms", waited)
 		}
 		db.put(x.id, x.states[2])
-		testutil.Sleep(3 * tick)
+		synctest.Sleep(3 * tick)
 		f = c.follow(t, "A=2") // a non-owner yields only the current state
 		f.wantEnd(rules.Unavailable)
 	})

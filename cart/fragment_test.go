@@ -29,11 +29,11 @@ func TestFragments(t *testing.T) {
 		}
 		checkMemory(t, s)
 		checkQueues(t, s)
-		testutil.Sleep(minPause - flushTick)
+		synctest.Sleep(minPause - flushTick)
 		if db.state(x.id) != nil {
 			t.Error("the fragments were saved before they were due")
 		}
-		testutil.Sleep(3 * flushTick)
+		synctest.Sleep(3 * flushTick)
 		if fragmentsOf(s, x.id) != 0 || s.Stats().Memory != 0 {
 			t.Errorf("%d fragments and %d bytes are left after the save", fragmentsOf(s, x.id), s.Stats().Memory)
 		}
@@ -96,7 +96,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 				case 0:
 					_, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 				case 1:
-					testutil.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
+					synctest.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 				case 2:
 					evictOne(s, x.id)
 				}
@@ -153,7 +153,7 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 			}
 			checkMemory(t, s)
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if fragmentsOf(s, x.id) != 0 || linesOf(db.state(x.id)) != "A=50" {
 			t.Errorf("got %d fragments and %q in the store, want none and A=50", fragmentsOf(s, x.id), linesOf(db.state(x.id)))
 		}
@@ -271,7 +271,7 @@ func TestPartialWatermarkUpdatesTheAgeOfFragments(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 6)
 		for _, i := range []int{0, 1, 2, 5, 6} { // two fragments
 			deliver(t, s, x.id, payload(x.deltas[i]))
-			testutil.Sleep(step)
+			synctest.Sleep(step)
 		}
 		for _, c := range []struct {
 			name string

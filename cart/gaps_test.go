@@ -12,7 +12,6 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // withStoredCart runs test on an owner whose local store has the first state of a cart that is not in memory.
@@ -164,7 +163,7 @@ func TestPartOfAPurgedCartIsNoDamage(t *testing.T) {
 					s := start(t, sharedOptions(db, peers))
 					x.client(t, s).wantError(want, addN("A", 1))
 
-					testutil.Sleep((maxFailedSearches + 1) * searchTicks * tick)
+					synctest.Sleep((maxFailedSearches + 1) * searchTicks * tick)
 					if damaged := s.Stats().Incomplete; want == rules.NotFound && damaged > 0 {
 						t.Error("the cart counts as damaged")
 					}

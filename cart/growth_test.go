@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // These tests measure the heap, so they must not run in parallel with others. A state of one of their carts takes 3 KB or more.
@@ -22,7 +21,7 @@ func wantGrowthBelow(t *testing.T, bytesPerWrite, writes int, work func()) {
 		for range calls {
 			work()
 		}
-		testutil.Sleep(500 * time.Millisecond)
+		synctest.Sleep(500 * time.Millisecond)
 
 		var stats runtime.MemStats
 		runtime.GC()
@@ -167,7 +166,7 @@ func TestUnsavedRemovalsDoNotPileUp(t *testing.T) {
 			}
 			return nil
 		})
-		testutil.Sleep(commitsFail)
+		synctest.Sleep(commitsFail)
 		if got := linesOf(db.state(c.id)); got != "A=5" {
 			t.Errorf("the store has %s, want A=5", got)
 		}
@@ -178,7 +177,7 @@ func TestUnsavedRemovalsDoNotPileUp(t *testing.T) {
 func startWithFullPeers(t *testing.T) (*meshRegion, *client) {
 	r := newMesh(t).region("eu").startWithBudgets(largeBudget, 1<<10, 1<<10)
 	c := createLong(t, r.first())
-	testutil.Sleep(commitsFail)
+	synctest.Sleep(commitsFail)
 
 	r.db.set(databaseDead)
 	create(t, r.first(), addLines(0, 100)...)
@@ -199,7 +198,7 @@ func TestCopiesOfABlockedCartDoNotPileUp(t *testing.T) {
 		r.nodes[2].unlink()
 		c.failWrites(1)
 
-		testutil.Sleep(5 * resendAfter)
+		synctest.Sleep(5 * resendAfter)
 		copySize := len(whole(inspect(c.s, c.id).Latest))
 		if backlog := r.nodes[0].backlog(); backlog > 2*copySize {
 			t.Errorf("the backlog has %d bytes, and a copy of the cart %d", backlog, copySize)

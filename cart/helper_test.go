@@ -80,7 +80,7 @@ func (w *timeWarp) elapsed() time.Duration {
 // detector, their janitors run only the last tick and those that start a purge or save its timers.
 func (w *timeWarp) sleep(d time.Duration, services ...*Service) {
 	if !testutil.Race {
-		testutil.Sleep(d)
+		synctest.Sleep(d)
 		return
 	}
 	for left := int64(d / tick); left > 0; {
@@ -97,7 +97,7 @@ func (w *timeWarp) sleep(d time.Duration, services ...*Service) {
 			s.table.Inspect().SkipTicks(skip)
 		}
 		w.skipped.Add(skip * int64(tick))
-		testutil.Sleep(tick)
+		synctest.Sleep(tick)
 		left -= skip + 1
 	}
 }

@@ -107,7 +107,7 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) 
 		case 1:
 			evictOne(s, p.x.id)
 		case 2:
-			testutil.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
+			synctest.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
 			makeAllIdle(s)
 		}

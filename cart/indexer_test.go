@@ -15,7 +15,6 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
-	"cartd/internal/testutil"
 )
 
 // A purge must trigger a scan of a local store, because nothing else does.
@@ -74,7 +73,7 @@ func startOnSlowDisk(t *testing.T) (*Service, *slowDiskStore) {
 		db.put(rules.NewID(), state)
 	}
 	s := start(t, sharedOptions(db, newFakeReplicator()))
-	testutil.Sleep(probeEvery)
+	synctest.Sleep(probeEvery)
 	return s, db
 }
 
@@ -83,17 +82,17 @@ func TestTimeoutsShrinkThePagesOfVersions(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.perRow.Store(int64(3 * time.Millisecond))
 		db.incarnation.Add(1)
-		testutil.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		if s.Stats().Recovering {
 			t.Fatalf("still recovering after %d timeouts", db.timeouts.Load())
 		}
 		timeouts := db.timeouts.Load()
-		testutil.Sleep(2 * scanEvery)
+		synctest.Sleep(2 * scanEvery)
 		if more := db.timeouts.Load() - timeouts; more > 0 {
 			t.Errorf("later scans had %d timeouts", more)
 		}
 		db.perRow.Store(0)
-		testutil.Sleep(3 * scanEvery)
+		synctest.Sleep(3 * scanEvery)
 		if got := db.limit.Load(); got != maxVersionPage {
 			t.Errorf("pages have %d rows on a fast disk, want %d", got, maxVersionPage)
 		}
@@ -106,9 +105,9 @@ func TestTimeoutDoesNotInvalidateAScan(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.every.Store(2)
 		db.incarnation.Add(1)
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		pages := db.pages.Load()
-		testutil.Sleep(scanEvery / 2)
+		synctest.Sleep(scanEvery / 2)
 		if more := db.pages.Load() - pages; s.Stats().Recovering || more > 0 || db.timeouts.Load() == 0 {
 			t.Errorf("recovering: %t; %d more pages were read, after %d timeouts", s.Stats().Recovering, more, db.timeouts.Load())
 		}
@@ -128,13 +127,13 @@ func TestFailoverInvalidatesAScan(t *testing.T) {
 		db.pages.Store(0)
 		db.every.Store(2)
 		for db.timeouts.Load() == 0 {
-			testutil.Sleep(probeEvery)
+			synctest.Sleep(probeEvery)
 		}
 		db.every.Store(0)
 		db.rollBack(x.id, nil)
 		db.incarnation.Add(1)
 		for began := time.Now(); s.Stats().Recovering && time.Since(began) < 10*time.Second; {
-			testutil.Sleep(flushTick)
+			synctest.Sleep(flushTick)
 		}
 		if s.Stats().Recovering || db.state(x.id) == nil {
 			t.Errorf("recovering: %t; stored: %v", s.Stats().Recovering, db.state(x.id))
@@ -147,11 +146,11 @@ func TestInvalidScanEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.setUnreachable(true)
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a scan
 		db.incarnation.Add(1)
 		db.setUnreachable(false)
-		testutil.Sleep(50 * time.Second)
+		synctest.Sleep(50 * time.Second)
 		if s.Stats().Recovering {
 			t.Error("still recovering after the time for one scan")
 		}
@@ -188,14 +187,14 @@ func TestScanFindsChangesOnlyInTheDatabase(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
 		used, idle := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		used.want("A=2")
 		other := author{t, 77, time.Now()}
 		for _, c := range []*client{used, idle} {
 			db.put(c.id, other.apply(db.state(c.id), addN("B", 1)))
 		}
 		used.want("A=2")
-		testutil.Sleep(scanEvery + tick)
+		synctest.Sleep(scanEvery + tick)
 		used.want("A=2 B=1")
 		idle.want("A=2 B=1")
 		wantNothingUnsaved(t, s)
@@ -213,7 +212,7 @@ func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 		deliver(t, s, x.id, whole(x.states[1]))
 		synctest.Wait() // until the peer's state is saved
 		db.setUnreachable(false)
-		testutil.Sleep(2 * scanRetry)
+		synctest.Sleep(2 * scanRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 			if want := store.VersionHash(x.id, x.states[3]); id == x.id && version != want {
 				t.Errorf("the index has version %x, want the stored %x", version, want)
@@ -279,7 +278,7 @@ func TestDatabaseRollback(t *testing.T) {
 		for i := range idle { // reload any that were evicted with the others
 			idle[i].client(t, s).want(linesOf(idle[i].states[4]))
 		}
-		testutil.Sleep(2 * idleTicks * tick)
+		synctest.Sleep(2 * idleTicks * tick)
 		for i := range used {
 			used[i].client(t, s).want(linesOf(used[i].states[4]))
 			if !isIdle(s, idle[i].id) {
@@ -296,7 +295,7 @@ func TestDatabaseRollback(t *testing.T) {
 				}
 			}
 		}
-		testutil.Sleep(2*scanEvery + 10*time.Second)
+		synctest.Sleep(2*scanEvery + 10*time.Second)
 		for i, n := range [carts]int{3, 1, 0} {
 			for _, x := range []peerCart{used[i], idle[i]} {
 				if got := db.state(x.id); got == nil || store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
@@ -338,7 +337,7 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 		s.purge.Round() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
 		s.purge.Round()
-		testutil.Sleep(scanEvery + 10*time.Second)
+		synctest.Sleep(scanEvery + 10*time.Second)
 		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [slots.Count]uint64{} {
 			t.Errorf("got %d stored and %d resident carts, want none and an empty index", len(db.carts), s.Stats().Resident)
 		}
@@ -357,10 +356,10 @@ func TestOutageTriggersAScan(t *testing.T) {
 			t.Fatal(err)
 		}
 		db.setUnreachable(true)
-		testutil.Sleep(2 * probeEvery)
+		synctest.Sleep(2 * probeEvery)
 		db.rollBack(x.id, x.states[1])
 		db.setUnreachable(false)
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
 			t.Errorf("a resident cart was not saved again; the store has %v", got)
 		}
@@ -387,13 +386,13 @@ func TestNewIncarnationTriggersAScan(t *testing.T) {
 			db.incarnation.Store(incarnation)
 			began := time.Now()
 			for db.state(x.id) == nil && time.Since(began) < 2*scanEvery {
-				testutil.Sleep(flushTick)
+				synctest.Sleep(flushTick)
 			}
 			if took := time.Since(began); took < earliest || took > latest {
 				t.Errorf("%s: saved again after %v", what, took)
 			}
 		}
-		testutil.Sleep(scanEvery / 2)
+		synctest.Sleep(scanEvery / 2)
 		backAfter("new incarnation", 2, 0, 2*probeEvery)
 		backAfter("same incarnation", 2, scanEvery/2, scanEvery+2*probeEvery)
 	})
@@ -413,9 +412,9 @@ func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 			t.Fatal(err)
 		}
 		db.rollBack(x.id, x.states[1])
-		testutil.Sleep(scanEvery - time.Second)
+		synctest.Sleep(scanEvery - time.Second)
 		deliver(t, s, x.id, whole(x.states[3]))
-		testutil.Sleep(time.Second + 100*time.Millisecond)
+		synctest.Sleep(time.Second + 100*time.Millisecond)
 		last := crdt.VV{{Replica: 77, Seq: x.states[3].VV.Get(77)}}
 		s.Mark(9, x.id, watermark{base: x.states[2].VV, stored: extent{vv: last}}.encode()) // from a node that saved only the last delta
 		if err := s.Flush(t.Context()); err != nil {
@@ -441,12 +440,12 @@ func TestDifferingCartIsNotEvicted(t *testing.T) {
 		}
 		db.rollBack(x.id, x.states[1])
 		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
-		testutil.Sleep(2*scanEvery + 10*time.Second)
+		synctest.Sleep(2*scanEvery + 10*time.Second)
 		for range 3 {
 			evictOne(s, x.id)
 		}
 		db.hookLoad(nil)
-		testutil.Sleep(2 * idleTicks * tick)
+		synctest.Sleep(2 * idleTicks * tick)
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -519,9 +518,9 @@ func TestRollbackRestoresOnlyOwnedSlots(t *testing.T) {
 			db.rollBack(x.id, x.states[1])
 		}
 		db.setUnreachable(true)
-		testutil.Sleep(2 * probeEvery)
+		synctest.Sleep(2 * probeEvery)
 		db.setUnreachable(false)
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if got := linesOf(db.state(own.id)); got != "A=2" {
 			t.Errorf("the owned cart is stored as %q, want A=2", got)
 		}
@@ -603,7 +602,7 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
 		want := func(after time.Duration, recovering bool) {
 			t.Helper()
-			testutil.Sleep(after)
+			synctest.Sleep(after)
 			if s.Stats().Recovering != recovering {
 				t.Fatalf("want Recovering to be %v", recovering)
 			}
@@ -634,7 +633,7 @@ func TestRecoveryInTheFirstMinute(t *testing.T) {
 		synctest.Wait()
 		db.restarts.Add(1)
 		s.Keep(slotsWhere(func(int) bool { return true }), noSlots)
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if s.Stats().Recovering {
 			t.Error("the node reports a recovery after a normal start")
 		}

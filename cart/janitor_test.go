@@ -7,7 +7,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func TestUnusedCartsBecomeIdle(t *testing.T) {
@@ -23,7 +22,7 @@ func TestUnusedCartsBecomeIdle(t *testing.T) {
 		before := idle.read()
 		memory := s.Stats().Memory
 		for range 2 * idleTicks {
-			testutil.Sleep(tick)
+			synctest.Sleep(tick)
 			used.read()
 		}
 		if !isCartIdle(idle) || !isCartIdle(erased) || isCartIdle(used) {
@@ -63,13 +62,13 @@ func TestDirtyCartsStayAwake(t *testing.T) {
 		_, release := db.blockCommits()
 		defer release()
 		pending := c.begin("", addN("A", 1))
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		if isIdle(s, c.id) {
 			t.Error("a dirty cart is idle")
 		}
 		release()
 		wantResponse(t, pending, "A=1")
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, c.id) {
 			t.Error("a clean cart is not idle")
 		}
@@ -96,7 +95,7 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 		if s.Stats().Memory <= 20_000 || s.Stats().Evicted > 0 {
 			t.Fatalf("%+v", s.Stats())
 		}
-		testutil.Sleep(2 * tick)
+		synctest.Sleep(2 * tick)
 		if s.Stats().Memory > 20_000 {
 			t.Fatalf("%+v", s.Stats())
 		}

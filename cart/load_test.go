@@ -14,7 +14,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func TestPeersStandInForASlowDatabase(t *testing.T) {
@@ -155,7 +154,7 @@ func TestNewerCart(t *testing.T) {
 					t.Errorf("the cart blocks repair: %v", err)
 				}
 				deliver(t, s, x.id, payload(x.deltas[2]))
-				testutil.Sleep(30 * time.Second)
+				synctest.Sleep(30 * time.Second)
 				if !extentOf(db.state(x.id)).covers(x.states[2]) {
 					t.Error("a peer's change was not saved")
 				}
@@ -308,11 +307,11 @@ func TestLostCartIsFetchedFromRemoteRegion(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[2])
 		s := start(t, sharedOptions(db, peers))
-		testutil.Sleep(10 * time.Second) // until the cart is indexed
+		synctest.Sleep(10 * time.Second) // until the cart is indexed
 		db.rollBack(x.id, nil)
 		peers.remoteStates = [][]byte{whole(x.states[3])}
 		x.client(t, s).want("A=3")
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
 			t.Errorf("the store has %v, want the fetched state", state)
 		}
@@ -331,7 +330,7 @@ func TestPartialCartIsFetchedFromRemoteRegion(t *testing.T) {
 		wantReason(t, err, rules.Unavailable)
 		peers.remoteStates = [][]byte{whole(x.states[3])}
 		c.want("A=3")
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
 			t.Errorf("the store has %v, want the fetched state", state)
 		}

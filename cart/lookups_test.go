@@ -12,7 +12,6 @@ import (
 	"cartd/cart/internal/shoptest"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // shopper uses one guest cart on a node with a live catalog.
@@ -115,7 +114,7 @@ func TestWritesUseTheCacheFirst(t *testing.T) {
 		s.do(addOf("A", 1), addOf("B", 1))
 		s.want("A=2@100 B=1@200", "")
 
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		s.catalog.During = shoptest.Hang
 		s.takes(0, func() { s.check(s.create(addOf("A", 1))) })
 		s.want("A=1@100", "refresh A")
@@ -180,7 +179,7 @@ func TestStaleListingDoesNotRejectAnAdd(t *testing.T) {
 		s.catalog.Products["C"] = shoptest.At(300)
 		s.rejected(rules.QuantityExceeded, addOf("C", 1))
 		s.want("", "fetch C")
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		s.do(addOf("C", 1))
 		s.want("C=1@300", "fetch C")
 	})

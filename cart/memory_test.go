@@ -149,14 +149,14 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 		wantResponse(t, first, "A=1")
 		wantResponse(t, second, "A=2")
 		for range 1 { // before the commit
-			testutil.Sleep(3 * idleTicks * tick)
+			synctest.Sleep(3 * idleTicks * tick)
 			if !inspect(s, c.id).Awake {
 				t.Fatal("a dirty cart was evicted or made idle")
 			}
 			gates <- struct{}{}
 			synctest.Wait()
 		}
-		testutil.Sleep(2 * tick) // past the janitor's next tick
+		synctest.Sleep(2 * tick) // past the janitor's next tick
 		if s.table.Wake(c.id) {
 			t.Error("a clean cart above the budget was not evicted")
 		}

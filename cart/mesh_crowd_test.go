@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 const (
@@ -25,7 +25,7 @@ func (r *meshRegion) startWithBudgets(budgets ...int64) *meshRegion {
 		r.memory = budget
 		r.start(1)
 	}
-	testutil.Sleep(3 * time.Second)
+	synctest.Sleep(3 * time.Second)
 	return r
 }
 
@@ -52,7 +52,7 @@ func newCrowd(t *testing.T, r *meshRegion) *crowd {
 	w := &crowd{t: t, region: r, acked: make(map[rules.ID][]string)}
 	for i := range 2 * len(r.nodes) {
 		c := create(t, r.nodes[i%len(r.nodes)].Service, addN("A", 1))
-		testutil.Sleep(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		for _, n := range r.nodes {
 			c.at(n.Service).want("A=1")
 		}
@@ -86,13 +86,13 @@ func (w *crowd) fill(outage condition) {
 	w.t.Helper()
 	w.region.setStores(outage)
 	w.addToAll()
-	testutil.Sleep(commitsFail)
+	synctest.Sleep(commitsFail)
 	for w.addToAll() > 0 {
 		if w.round > 400 {
 			w.t.Fatal("the nodes do not become full")
 		}
 	}
-	testutil.Sleep(2 * tick)
+	synctest.Sleep(2 * tick)
 }
 
 // memory returns the counted bytes of all nodes.
@@ -107,7 +107,7 @@ func (w *crowd) memory() (bytes int64) {
 func (w *crowd) wantRecovery() {
 	w.t.Helper()
 	w.region.setStores(databaseUp)
-	testutil.Sleep(3 * resendAfter)
+	synctest.Sleep(3 * resendAfter)
 
 	for _, n := range w.region.nodes {
 		if n.Stats().MemoryFull {
@@ -120,7 +120,7 @@ func (w *crowd) wantRecovery() {
 					w.t.Fatalf("%s has lost the acknowledged add of %s", n.member.Name, sku)
 				}
 			}
-			testutil.Sleep(100 * time.Millisecond) // the carts no longer fit together, so let the peers learn that this one is saved
+			synctest.Sleep(100 * time.Millisecond) // the carts no longer fit together, so let the peers learn that this one is saved
 		}
 		checkMemory(w.t, n.Service)
 	}

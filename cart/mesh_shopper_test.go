@@ -7,7 +7,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // meshSaves is long enough for a change to be saved in every region that has a database.
@@ -100,7 +99,7 @@ func (r *meshRegion) replaceNodes(others ...*meshRegion) {
 	for _, other := range others {
 		r.mesh.connect(r, other)
 	}
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 }
 
 // evictEverywhere evicts a saved cart at all nodes of the region.

@@ -10,7 +10,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/internal/base/slots"
-	"cartd/internal/testutil"
 )
 
 // The saved carts of a lost slot leave memory and the index, unless the slot is kept for a handover. When the slot is
@@ -42,7 +41,7 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 				both, ofBoth := s.Stats().Memory, *s.Digests()
 
 				s.Keep(evenSlots, slotsWhere(func(slot int) bool { return slot%2 == 1 }))
-				testutil.Sleep(3 * tick)
+				synctest.Sleep(3 * tick)
 				if got := s.Stats().Memory; got != both || *s.Digests() != ofBoth {
 					t.Errorf("during the handover, memory is %d bytes; want %d and unchanged digests", got, both)
 				}
@@ -177,7 +176,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 				check()
 				end()
 				check()
-				testutil.Sleep(20 * time.Second)
+				synctest.Sleep(20 * time.Second)
 				if got := linesOf(db.state(w.x.id)); got != tc.lines {
 					t.Errorf("the store has %q, want %q", got, tc.lines)
 				}
@@ -207,7 +206,7 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 				t.Errorf("got digest %x, want %x", got, want)
 			}
 			s.Keep(noSlots, held)
-			testutil.Sleep(3 * tick)
+			synctest.Sleep(3 * tick)
 			if held == noSlots {
 				want = 0
 			}
@@ -230,12 +229,12 @@ func TestNonOwnedCopyStaysWhileItIsWritten(t *testing.T) {
 		c := create(t, s)
 		for range 30 {
 			c.do(addN("A", 1))
-			testutil.Sleep(tick / 2)
+			synctest.Sleep(tick / 2)
 		}
 		if n := len(c.read().VV); n != 1 {
 			t.Errorf("got %d replica ids, want 1", n)
 		}
-		testutil.Sleep(5 * tick)
+		synctest.Sleep(5 * tick)
 		wantNothingLeft(t, s)
 	})
 }
@@ -255,7 +254,7 @@ func TestPlaced(t *testing.T) {
 		o := sharedOptions(db, newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
-		testutil.Sleep(2*scanEvery + scanEvery/4)
+		synctest.Sleep(2*scanEvery + scanEvery/4)
 		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.versionsRead() > 0 {
 			t.Errorf("the node read %d versions or indexed slots before Keep", db.versionsRead())
 		}
@@ -265,7 +264,7 @@ func TestPlaced(t *testing.T) {
 			t.Error("the slots are not indexed")
 		}
 		rows := db.versionsRead()
-		testutil.Sleep(scanEvery / 2)
+		synctest.Sleep(scanEvery / 2)
 		if db.versionsRead() != rows {
 			t.Error("the slots were scanned again before scanEvery had passed")
 		}

@@ -9,7 +9,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // monitoredStore implements store.Monitored, and counts the probes.
@@ -36,7 +35,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 		o := sharedOptions(db.fakeStore, newFakeReplicator())
 		o.Store = db
 		s := start(t, o)
-		testutil.Sleep(10*probeEvery + time.Millisecond)
+		synctest.Sleep(10*probeEvery + time.Millisecond)
 		if n := db.probes.Load(); n != 0 {
 			t.Errorf("%d probes of a responsive store", n)
 		}
@@ -51,7 +50,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 		}
 
 		db.responsive.Store(false)
-		testutil.Sleep(10 * probeEvery)
+		synctest.Sleep(10 * probeEvery)
 		if n := db.probes.Load(); n != 10 {
 			t.Errorf("%d probes of an unresponsive store in 10 intervals", n)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 type headerRendering string
@@ -95,7 +94,7 @@ func TestRendering(t *testing.T) {
 		c.do(addN("A", 2))
 		checkMemory(t, s)
 		want(3, 2)
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		checkMemory(t, s)
 		want(3, 3)
 		if _, err := s.Render(t.Context(), c.id, Access{}, nil, render); !isNotFound(err) {

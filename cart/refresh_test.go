@@ -10,7 +10,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // A node that lags behind a client's context or a peer's watermark catches up from the store.
@@ -33,7 +32,7 @@ func TestNodeCatchesUpFromTheStore(t *testing.T) {
 		db.put(x.id, x.states[3])
 		s.Mark(9, x.id, watermark{stored: extentOf(x.states[3])}.encode())
 		c.want("A=1")
-		testutil.Sleep(idleTicks * tick)
+		synctest.Sleep(idleTicks * tick)
 		c.want("A=3")
 		_, err = s.Read(t.Context(), x.id, c.access(), rules.ContextOf(crdt.VV{{Replica: 1, Seq: 1}}))
 		wantReason(t, err, rules.ContextUnavailable)
@@ -111,7 +110,7 @@ func TestNonOwnedCopies(t *testing.T) {
 		replica := inspect(s, x.id).Replica // each load gets a new one
 		inUse := func() {                   // keeps the cart in use for longer than a refresh stays valid
 			for range 8 {
-				testutil.Sleep(tick / 2)
+				synctest.Sleep(tick / 2)
 				_, _ = s.Read(t.Context(), x.id, c.access(), nil)
 			}
 			if cart := inspect(s, x.id); !cart.Awake || cart.Replica != replica {
@@ -136,7 +135,7 @@ func TestNonOwnedCopies(t *testing.T) {
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
 		db.hookLoad(nil)
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		wantNothingLeft(t, s)
 	})
 }
@@ -152,12 +151,12 @@ func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 		c.want("A=1")
 		s.Keep(noSlots, allSlots)
 		db.put(x.id, x.states[2])
-		testutil.Sleep(3 * tick)
+		synctest.Sleep(3 * tick)
 		db.setUnreachable(true) // so that no scan refreshes the cart
 		s.Keep(allSlots, noSlots)
 		c.want("A=2")
 		loads := db.loadsOf(x.id)
-		testutil.Sleep(3 * tick)
+		synctest.Sleep(3 * tick)
 		c.want("A=2")
 		if db.loadsOf(x.id) != loads {
 			t.Error("an owned cart was refreshed again")
@@ -172,7 +171,7 @@ func TestIncompleteCartIsDamagedOnlyIfNoNodeHasIt(t *testing.T) {
 		s := start(t, Options{Store: db, Replicator: peers})
 		wantDamaged := func(want int) {
 			t.Helper()
-			testutil.Sleep((maxFailedSearches + 1) * searchTicks * tick)
+			synctest.Sleep((maxFailedSearches + 1) * searchTicks * tick)
 			if got := s.Stats().Incomplete; got != want {
 				t.Errorf("got %d damaged carts, want %d", got, want)
 			}

@@ -12,7 +12,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // Changes go to remote regions only once they are durable, and only if there are such regions. Changes within
@@ -23,14 +22,14 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 		s := start(t, sharedOptions(db, peers))
 		c := createUnsaved(t, s, peers)
 		before := c.read()
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if n := len(peers.takeRemoteSends()); n > 0 {
 			t.Fatalf("%d deltas were sent although there is no remote region", n)
 		}
 		peers.setRemoteNodes(3)
 		n := len(peers.sent)
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("B", 1))
-		testutil.Sleep(3 * flushTick)
+		synctest.Sleep(3 * flushTick)
 		if n := len(peers.takeRemoteSends()); n > 0 {
 			t.Fatalf("%d deltas were sent before they were durable", n)
 		}
@@ -38,7 +37,7 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 		peers.acknowledge(n)
 		wantResponse(t, first, "A=3")
 		wantResponse(t, second, "A=3 B=1")
-		testutil.Sleep(3 * flushTick)
+		synctest.Sleep(3 * flushTick)
 		taken := peers.takeRemoteSends()
 		if len(taken) != 1 || !taken[0].durable || taken[0].held != nil || taken[0].id != c.id {
 			t.Fatalf("%+v", taken)
@@ -77,7 +76,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				client.want("A=1")
 				c.store(db)
 				_ = client.begin("", addN("A", 1)) // lets the node discover the database's condition
-				testutil.Sleep(3 * time.Second)
+				synctest.Sleep(3 * time.Second)
 				peers.setPeers(c.peers)
 				peers.setRemoteNodes(2)
 				if err := s.Ready(); err != nil {
@@ -86,7 +85,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				peers.takeRemoteSends()
 				began := time.Now()
 				add := client.begin("", addN("A", 1))
-				testutil.Sleep(c.within)
+				synctest.Sleep(c.within)
 				asked := peers.takeRemoteSends()
 				if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
 					t.Fatalf("got %+v after %v, want one request to hold the cart", asked, time.Since(began))
@@ -98,7 +97,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				}
 
 				late := client.begin("", addN("A", 1)) // no region confirms this write
-				testutil.Sleep(giveUpOnPeers + time.Second)
+				synctest.Sleep(giveUpOnPeers + time.Second)
 				if a := <-late; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 					t.Errorf("%+v", a)
 				}
@@ -128,7 +127,7 @@ func TestRemoteRegionsAreAskedAgain(t *testing.T) {
 		if asked := peers.takeRemoteSends(); len(asked) != 1 {
 			t.Fatalf("%+v", asked)
 		}
-		testutil.Sleep(resendAfter + time.Second)
+		synctest.Sleep(resendAfter + time.Second)
 		asked := peers.takeRemoteSends()
 		if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
 			t.Fatalf("got %+v, want a second request to hold the cart", asked)
@@ -291,7 +290,7 @@ func TestWritesWaitForRegionsConcurrently(t *testing.T) {
 						t.Errorf("%v: write %d reached %v after %v: %v", test.want, i, r.Reached, took, err)
 					}
 				})
-				testutil.Sleep(time.Millisecond)
+				synctest.Sleep(time.Millisecond)
 			}
 			writers.Wait()
 			c.want("A=5")
@@ -306,16 +305,16 @@ func TestRemoteRegionHoldsTheWritesBase(t *testing.T) {
 				w := newThreeRegions(t, Options{})
 				w.cutOff(had == "nothing")
 				c := create(t, w.eu, addN("B", 1), addN("C", 1))
-				testutil.Sleep(2 * outboundDelay)
+				synctest.Sleep(2 * outboundDelay)
 				switch had {
 				case "a row":
-					testutil.Sleep(10 * time.Second)
+					synctest.Sleep(10 * time.Second)
 				case "the cart in memory":
 					c.at(w.us.Service).read()
 				}
 				w.cutOff(true)
 				c.do(setN("B", 0), setN("C", 5))
-				testutil.Sleep(2 * outboundDelay)
+				synctest.Sleep(2 * outboundDelay)
 				w.cutOff(false)
 				wantTakes(t, w.us.roundTrip, func() { c.request(addWith("", store.InRegions(2))) })
 				c.at(w.us.Service).want(linesOf(c.read()))
@@ -335,7 +334,7 @@ func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
 				t.Fatal("the digests differ")
 			}
 		}
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		c.at(w.us.Service).want("A=3")
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // unreadCarts is a node whose database is down, and that has loaded carts from its peers.
@@ -36,7 +35,7 @@ func loadDuringOutage(t *testing.T, count int) *unreadCarts {
 
 	u.db.setUnreachable(true)
 	u.db.hookLoad(func(context.Context, rules.ID) error { return store.ErrUnavailable })
-	testutil.Sleep(2 * probeEvery)
+	synctest.Sleep(2 * probeEvery)
 
 	for range count {
 		x := newPeerCart(t, time.Now(), 3)
@@ -71,7 +70,7 @@ func (u *unreadCarts) fetchCount() int {
 func (u *unreadCarts) requests() int { return u.fetchCount() + u.db.allLoads() }
 
 // outlastUse waits until no cart counts as in use.
-func (u *unreadCarts) outlastUse() { testutil.Sleep((idleTicks + 2) * tick) }
+func (u *unreadCarts) outlastUse() { synctest.Sleep((idleTicks + 2) * tick) }
 
 // wantAllRead checks, without using the carts, that each has its stored state and can be evicted.
 func (u *unreadCarts) wantAllRead() {
@@ -89,7 +88,7 @@ func TestOutageLeavesUnusedCartsAlone(t *testing.T) {
 		u.outlastUse()
 
 		before := u.requests()
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if got := u.requests() - before; got != 0 {
 			t.Errorf("the node asked for carts %d times in a minute without requests, want 0", got)
 		}
@@ -97,7 +96,7 @@ func TestOutageLeavesUnusedCartsAlone(t *testing.T) {
 		u.db.setUnreachable(false)
 		u.db.hookLoad(nil)
 		before = u.fetchCount()
-		testutil.Sleep(idleTicks*tick + probeEvery)
+		synctest.Sleep(idleTicks*tick + probeEvery)
 		u.wantAllRead()
 		if got := u.fetchCount() - before; got != 0 {
 			t.Errorf("the node fetched %d carts from its peers after the outage, want 0", got)
@@ -115,7 +114,7 @@ func TestCartsInUseCatchUpDuringOutage(t *testing.T) {
 		u.peersHave(read, 2)
 		u.peersHave(followed, 2)
 		read.client(t, u.Service).read()
-		testutil.Sleep((idleTicks + 1) * tick)
+		synctest.Sleep((idleTicks + 1) * tick)
 
 		read.client(t, u.Service).want("A=2")
 		stream.want("A=2")
@@ -154,7 +153,7 @@ func TestRereadsAfterOutageArePaced(t *testing.T) {
 		})
 		u.stored(1) // so that repair finds no difference, and starts no refresh of its own
 		u.db.setUnreachable(false)
-		testutil.Sleep(idleTicks * tick)
+		synctest.Sleep(idleTicks * tick)
 
 		mu.Lock()
 		defer mu.Unlock()
@@ -191,7 +190,7 @@ func TestRereadsResumeAfterASuccessfulLoad(t *testing.T) {
 		u.peersHave(other, 1)
 		other.client(t, u.Service).want("A=1")
 
-		testutil.Sleep(2 * tick)
+		synctest.Sleep(2 * tick)
 		u.wantAllRead()
 	})
 }
@@ -206,7 +205,7 @@ func TestFailingRereadsSlowDown(t *testing.T) {
 
 		const seconds = 20
 		before := u.requests()
-		testutil.Sleep(seconds * time.Second)
+		synctest.Sleep(seconds * time.Second)
 		if got, limit := u.requests()-before, seconds/idleTicks*len(u.carts); got == 0 || got > limit {
 			t.Errorf("the node asked for carts %d times in %d s, want 1 to %d", got, seconds, limit)
 		}
@@ -222,7 +221,7 @@ func TestFailingBatchesOfRereadsAreASecondApart(t *testing.T) {
 
 		const seconds = 20
 		before := u.requests()
-		testutil.Sleep(seconds * time.Second)
+		synctest.Sleep(seconds * time.Second)
 		if got, limit := u.requests()-before, (seconds+1)*source.RefreshBatch; got == 0 || got > limit {
 			t.Errorf("the node asked for carts %d times in %d s, want 1 to %d", got, seconds, limit)
 		}

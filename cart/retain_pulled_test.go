@@ -3,8 +3,6 @@ package cart
 import (
 	"testing"
 	"testing/synctest"
-
-	"cartd/internal/testutil"
 )
 
 func TestPulledChangesOutliveTheirSourceAndAFailover(t *testing.T) {
@@ -12,7 +10,7 @@ func TestPulledChangesOutliveTheirSourceAndAFailover(t *testing.T) {
 		m := newMesh(t)
 		eu, us := m.region("eu").start(1), m.region("us").start(3)
 		m.connect(eu, us)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 		changed := coldCart(t, eu, us)
 		m.cut(eu, us)
 		changed.do(addN("B", 1))
@@ -20,17 +18,17 @@ func TestPulledChangesOutliveTheirSourceAndAFailover(t *testing.T) {
 		for range 19 {
 			want[create(t, eu.first(), addN("C", 1))] = "C=1"
 		}
-		testutil.Sleep(meshSaves) // so that only the pull can bring the changes
+		synctest.Sleep(meshSaves) // so that only the pull can bring the changes
 		us.db.forkStandby()
 		m.connect(eu, us)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		for c, lines := range want {
 			wantStored(t, c.id, lines, us)
 		}
 
 		eu.destroy()
 		us.db.promote()
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		for c, lines := range want {
 			wantStored(t, c.id, lines, us)
 		}

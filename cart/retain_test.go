@@ -13,7 +13,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // laggingStore is a database with an asynchronous standby. A failover loses all carts, and Replication reports the
@@ -94,14 +93,14 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 				s := db.node(t, peers())
 				evicted, read := create(t, s, addN("A", 1)), create(t, s, addN("B", 1))
 				evict(t, s, evicted.id)
-				testutil.Sleep(30 * time.Second)
+				synctest.Sleep(30 * time.Second)
 				evicted.want("A=1")
 				evict(t, s, evicted.id)
 				evict(t, s, read.id) // idle by now
 				kept := create(t, s, addN("C", 1))
-				testutil.Sleep(30 * time.Second)
+				synctest.Sleep(30 * time.Second)
 				db.setUnreachable(true)
-				testutil.Sleep(3 * time.Minute)
+				synctest.Sleep(3 * time.Minute)
 				db.failOver()
 				read.want("B=1") // before the node has noticed the failover
 				if !s.Stats().Recovering {
@@ -109,13 +108,13 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 				}
 				db.setUnreachable(false)
 				for range 2 {
-					testutil.Sleep(5 * time.Second)
+					synctest.Sleep(5 * time.Second)
 					db.want(t, evicted.id, "A=1")
 					db.want(t, read.id, "B=1")
 					db.want(t, kept.id, "C=1")
 					db.failOver()
 				}
-				testutil.Sleep(90 * time.Second)
+				synctest.Sleep(90 * time.Second)
 				evict(t, s, kept.id)
 				if stats := s.Stats(); stats.Retained != (Retained{Resaved: 9}) || stats.Recovering || stats.Unsaved > 0 {
 					t.Errorf("after the lag: got %+v, want 9 resaved carts and nothing retained or unsaved", stats)
@@ -133,7 +132,7 @@ func TestRetainedByAllOwners(t *testing.T) {
 		s := db.node(t, newFakeReplicator())
 		kept, erased := savedByPeer(t, s, db), savedByPeer(t, s, db)
 		deliver(t, s, erased.id, whole(&crdt.State{Erased: true}))
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		for _, c := range s.table.RecentChanges(int(erased.id[0])) {
 			if c.ID == erased.id && !c.Delta.Erased {
 				t.Error("the content of an erased cart is retained")
@@ -145,7 +144,7 @@ func TestRetainedByAllOwners(t *testing.T) {
 		if _, known := s.Recall(kept.id); !known {
 			t.Error("Recall reports a retained cart as unknown")
 		}
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		db.want(t, kept.id, "A=2")
 		if !db.state(erased.id).Erased || *s.Digests() != before {
 			t.Error("an erasure is lost, or the index has changed")
@@ -186,10 +185,10 @@ func TestRetainedIsHandedOver(t *testing.T) {
 			}
 		}
 		s.env.Tasks.Stop()
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		evict(t, successor, loaded.id)
 		db.failOver()
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		db.want(t, held.id, "A=2")
 		db.want(t, loaded.id, "A=2")
 	})
@@ -232,9 +231,9 @@ func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.env.Tasks.Stop()
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		db.failOver()
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		db.want(t, x.id, "A=2")
 	})
 }
@@ -258,7 +257,7 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 				s := start(t, Options{Store: db, DatabaseLag: time.Minute, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 				synctest.Wait()
 				create(t, s, addN("A", 1))
-				testutil.Sleep(test.idle)
+				synctest.Sleep(test.idle)
 				began := time.Now()
 				if err := s.Flush(t.Context()); err != nil || time.Since(began).Truncate(time.Second) != test.takes {
 					t.Errorf("Flush took %v, want %v; error: %v", time.Since(began), test.takes, err)

@@ -12,7 +12,6 @@ import (
 	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 var errRejected = errors.New("the cart violates a constraint")
@@ -41,9 +40,9 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		if e := c.errorOf(rules.NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
 			t.Error(e.Detail)
 		}
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		db.reject(c.id, nil)
-		testutil.Sleep(quarantineTicks * tick)
+		synctest.Sleep(quarantineTicks * tick)
 		c.want("A=2")
 		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 		c.do(addN("C", 1))
@@ -83,7 +82,7 @@ func TestCartIsQuarantinedOnce(t *testing.T) {
 		release()
 		<-first
 		<-second
-		testutil.Sleep(10 * quarantineTicks * tick)
+		synctest.Sleep(10 * quarantineTicks * tick)
 		if n := s.committer.Backlog().Carts; n != 1 {
 			t.Errorf("the committer has the cart %d times, want once", n)
 		}
@@ -104,7 +103,7 @@ func TestQuarantineInACluster(t *testing.T) {
 		if held, _ := other.Deliver(1, last.id, last.delta); !held {
 			t.Fatal("the change is not held")
 		}
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		for _, s := range []*Service{s, other} {
 			if stats := s.Stats(); stats.RefusedCarts != 1 || stats.Unsaved != 1 {
 				t.Errorf("got %+v, want one quarantined and unsaved cart", stats)
@@ -135,7 +134,7 @@ func TestQuarantineInACluster(t *testing.T) {
 			t.Errorf("Flush after the handover: got %v, want ErrLeft", err)
 		}
 		db.reject(c.id, nil)
-		testutil.Sleep(2 * quarantineTicks * tick)
+		synctest.Sleep(2 * quarantineTicks * tick)
 		if got := linesOf(db.state(c.id)); got != "A=4" {
 			t.Errorf("the database has %q, want A=4", got)
 		}
@@ -171,7 +170,7 @@ func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 		w := c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
 		wantResponse(t, w, "A=2")
-		testutil.Sleep(7 * time.Second)
+		synctest.Sleep(7 * time.Second)
 		if n := s.Stats().RefusedCarts; n != 1 {
 			t.Fatalf("got %d quarantined carts, want 1", n)
 		}
@@ -204,7 +203,7 @@ func TestManyQuarantinedCarts(t *testing.T) {
 		}
 		other := create(t, s)
 		for range 5 {
-			testutil.Sleep(quarantineTicks * tick)
+			synctest.Sleep(quarantineTicks * tick)
 			other.do(addN("A", 1))
 		}
 	})
@@ -283,10 +282,10 @@ func TestStoreUnavailable(t *testing.T) {
 		_, err = other.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("B", 1)})})
 		wantReason(t, err, rules.NotDurable)
 
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		other.want("")
 		db.failCommits(nil)
-		testutil.Sleep(commit.MaxRetryDelay)
+		synctest.Sleep(commit.MaxRetryDelay)
 		other.want("B=1")
 		if s.Ready() != nil || s.Err() != nil {
 			t.Errorf("after the recovery, Ready is %v and Err is %v; want nil", s.Ready(), s.Err())
@@ -329,7 +328,7 @@ func TestFatalStoreError(t *testing.T) {
 		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, broken) {
 			t.Errorf("Create: got %v, want the store's error", err)
 		}
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		c.want("A=2")
 		if commits != 1 || linesOf(db.state(c.id)) != "A=2" {
 			t.Errorf("got %d commits after the error and %q in the store, want none and A=2", commits-1, linesOf(db.state(c.id)))
@@ -360,7 +359,7 @@ func TestChangesDuringACommit(t *testing.T) {
 			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, inspect(s, c.id).Dirty)
 		}
 		checkQueues(t, s)
-		testutil.Sleep(minPause + 2*flushTick)
+		synctest.Sleep(minPause + 2*flushTick)
 		if got := linesOf(db.state(c.id)); got != "A=3" || inspect(s, c.id).Dirty {
 			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, inspect(s, c.id).Dirty)
 		}

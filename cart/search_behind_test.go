@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // The tests in this file combine an outage with a partition, so that the copies differ.
@@ -17,14 +16,14 @@ func TestRegionWithoutDatabaseProvidesWhatItSavedDuringACut(t *testing.T) {
 		m := newMesh(t)
 		eu, us := m.region("eu").start(2), m.region("us").start(1)
 		m.connect(eu, us)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 		m.cut(eu, us)
 		wantAddAs(t, eu.first(), "ann", "A", "A=1")
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		m.connect(eu, us)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 
 		wantAddAs(t, us.first(), "ann", "B", "A=1 B=1")
 	})
@@ -36,20 +35,20 @@ func TestAbsenceInARegionThatIsBehindAwaitsTheOthers(t *testing.T) {
 		m, eu, us, asia := startThreeRegions(t, 2)
 		m.cut(asia, eu)
 		m.cut(asia, us)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 		wantErasure(t, asia.first(), "ann")
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		for _, n := range eu.nodes {
 			m.link(n, asia.nodes[0], meshRoundTrip)
 		}
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 
 		ann := wantAddAs(t, eu.first(), "ann", "A", "A=1")
 		eu.db.set(databaseUp)
 		m.connect(asia, us)
-		testutil.Sleep(2 * meshSaves)
+		synctest.Sleep(2 * meshSaves)
 		wantStored(t, ann, "A=1", eu, us, asia)
 	})
 }
@@ -60,7 +59,7 @@ func startWithSilentRegion(t *testing.T) (eu *meshRegion) {
 	eu, us := m.region("eu"), m.region("us")
 	us.noVerdicts = true
 	m.connect(eu.start(2), us.start(1))
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 	us.db.set(databaseDead)
 	return eu
 }
@@ -69,7 +68,7 @@ func TestSilentRegionDoesNotOutlastAForwardedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const attemptTimeout = 500 * time.Millisecond // see package api
 		eu := startWithSilentRegion(t)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 		c := create(t, eu.first(), addN("A", 1))
 		ahead := contextAhead(c)
 		wantWithin(t, attemptTimeout, "a read with an unknown context", func() {
@@ -89,7 +88,7 @@ func TestStandbyAnswerSufficesBesideASilentRegion(t *testing.T) {
 		eu := startWithSilentRegion(t)
 		eu.db.forkStandby()
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		wantWithin(t, time.Second, "a first add", func() { wantAddAs(t, eu.first(), "ann", "A", "A=1") })
 	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // startCatchingUp returns two regions after a partition, in which eu has erased ann and given bob a cart. us stays behind.
@@ -16,18 +15,18 @@ func startCatchingUp(t *testing.T, roundTrip time.Duration) (eu, us *meshRegion)
 	m := newMesh(t)
 	eu, us = m.region("eu").start(1), m.region("us").start(2)
 	m.connect(eu, us)
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 
 	m.cut(eu, us)
 	wantErasure(t, eu.first(), "ann")
 	wantAddAs(t, eu.first(), "bob", "A", "A=1")
-	testutil.Sleep(2 * meshLag)
+	synctest.Sleep(2 * meshLag)
 
 	us.db.pullsFail.Store(true)
 	for _, n := range us.nodes {
 		m.link(n, eu.nodes[0], roundTrip/2)
 	}
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 	if len(us.first().RegionsBehind()) == 0 {
 		t.Fatal("us has caught up")
 	}
@@ -70,7 +69,7 @@ func TestCatchingUpRemembersOnlyDefiniteAnswers(t *testing.T) {
 			}
 
 			eu.db.hookLoad(nil)
-			testutil.Sleep(1200 * time.Millisecond)
+			synctest.Sleep(1200 * time.Millisecond)
 			wantSameCustomerCart(t, eu, "ann", wantAddAs(t, us.first(), "ann", "A", "A=1"))
 		})
 	}
@@ -87,7 +86,7 @@ func TestCatchingUpSeesChangesAfterADefiniteAnswer(t *testing.T) {
 
 		wantErasure(t, eu.first(), "erased")
 		wantAddAs(t, eu.first(), "shopping", "A", "A=1")
-		testutil.Sleep(meshRoundTrip)
+		synctest.Sleep(meshRoundTrip)
 
 		wantSameCustomerCart(t, eu, "erased", wantAddAs(t, us.first(), "erased", "B", "B=1"))
 		wantAddAs(t, us.first(), "shopping", "B", "A=1 B=1")

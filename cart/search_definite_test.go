@@ -7,20 +7,19 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 func TestCustomerStartsACartWithoutTheDatabase(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, outage condition) {
 		_, eu, us, asia := startThreeRegions(t, 3)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		ann := wantAddAs(t, eu.first(), "ann", "A", "A=1")
 		wantAddAs(t, eu.nodes[1].Service, "ann", "A", "A=2")
 		bob := wantLogin(create(t, eu.first(), addN("B", 1)), "bob", "B=1")
 
 		eu.db.set(databaseUp)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		wantStored(t, ann, "A=2", eu, us, asia)
 		wantStored(t, bob, "B=1", eu, us, asia)
 	})
@@ -32,20 +31,20 @@ func TestCustomerErasedLongAgoGetsACartThatLasts(t *testing.T) {
 		erased := wantAddAs(t, eu.first(), "ann", "A", "A=1")
 		wantErasure(t, eu.first(), "ann")
 		wantErasure(t, eu.first(), "bob") // leaves only a marker
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		for _, r := range []*meshRegion{eu, us, asia} { // a node remembers the erasures that the log lists
 			r.db.forgetErasures()
 		}
 		eu.replaceNodes(us, asia)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		ann, bob := wantAddAs(t, eu.first(), "ann", "B", "B=1"), wantAddAs(t, eu.first(), "bob", "B", "B=1")
 		if ann == erased {
 			t.Error("the customer got the id of the erased cart")
 		}
 		eu.db.set(databaseUp)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		wantStored(t, ann, "B=1", eu, us, asia)
 		wantStored(t, bob, "B=1", eu, us, asia)
 		wantAddAs(t, us.first(), "ann", "B", "B=2")
@@ -82,14 +81,14 @@ func TestOnlyADefiniteAnswerLetsACustomerStart(t *testing.T) {
 		"filling": {fault: func(m *mesh, eu, us *meshRegion) {
 			us.destroy()
 			m.connect(eu, m.region("us").start(1)) // it cannot pull from eu
-			testutil.Sleep(meshSettles)
+			synctest.Sleep(meshSettles)
 		}},
 		"recovering": {fault: func(_ *mesh, _, us *meshRegion) {
 			us.db.forkStandby()
 			create(us.mesh.t, us.first())
 			us.db.failCommits(store.ErrUnavailable) // so that the cart is not saved again
 			us.db.promote()
-			testutil.Sleep(outageNoticed)
+			synctest.Sleep(outageNoticed)
 		}},
 	} {
 		inBubble(t, name, func(t *testing.T) {
@@ -99,9 +98,9 @@ func TestOnlyADefiniteAnswerLetsACustomerStart(t *testing.T) {
 				test.beforeStart(us)
 			}
 			m.connect(eu.start(2), us.start(1))
-			testutil.Sleep(meshSettles)
+			synctest.Sleep(meshSettles)
 			eu.db.set(databaseDead)
-			testutil.Sleep(outageNoticed)
+			synctest.Sleep(outageNoticed)
 			if test.fault != nil {
 				test.fault(m, eu, us)
 			}
@@ -132,9 +131,9 @@ func TestPeerGivesADefiniteAnswerUnlessItAwaitsRegions(t *testing.T) {
 			eu := newMesh(t).region("eu")
 			eu.alone = alone
 			eu.start(3)
-			testutil.Sleep(meshSettles)
+			synctest.Sleep(meshSettles)
 			eu.nodes[0].store.cutOff.Store(true)
-			testutil.Sleep(outageNoticed)
+			synctest.Sleep(outageNoticed)
 			if alone {
 				wantAddAs(t, eu.first(), "ann", "A", "A=1")
 				return
@@ -150,7 +149,7 @@ func TestRebuiltRegionDeniesNoCartUntilItReachesAnother(t *testing.T) {
 		old := coldCart(t, eu, us, asia)
 		asia.destroy()
 		asia = m.region("asia").start(2)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 
 		for _, n := range asia.nodes {
 			old.at(n.Service).wantError(rules.Unavailable, addN("B", 1))
@@ -162,7 +161,7 @@ func TestRebuiltRegionDeniesNoCartUntilItReachesAnother(t *testing.T) {
 
 		m.connect(asia, eu)
 		m.connect(asia, us)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		old.at(asia.first()).want("A=1")
 		wantStored(t, fresh.id, "A=1 B=1", eu, us, asia)
 		inventedCart(t, asia.first()).wantError(rules.NotFound, addN("A", 1))

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // guestMisses is how many searches for guests' carts may miss at a node in a second, for each kind of caller.
@@ -47,7 +46,7 @@ func flood(t *testing.T, s *Service, request func()) (stop func()) {
 			time.Sleep(time.Millisecond)
 		}
 	})
-	testutil.Sleep(20 * time.Millisecond)
+	synctest.Sleep(20 * time.Millisecond)
 	if s.Stats().Searches.Refused == refused {
 		t.Error("the budget is not used up")
 	}
@@ -61,12 +60,12 @@ func TestInventedIDsDoNotOverloadOtherRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, eu, us, asia := startThreeRegions(t, 2)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		const batches, batch, pause = 20, 100, 100 * time.Millisecond
 		var readers sync.WaitGroup
 		for range batches {
 			readers.Go(func() { readInvented(t, eu.first(), Access{Token: &rules.Token{1}}, batch) })
-			testutil.Sleep(pause)
+			synctest.Sleep(pause)
 		}
 		readers.Wait()
 
@@ -91,7 +90,7 @@ func TestInventedIDsLeaveTheBudgetsOfOtherShoppers(t *testing.T) {
 		us.db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		for _, a := range []Access{{Token: &rules.Token{1}}, {Trusted: true}} {
 			defer flood(t, s, func() { readInvented(t, s, a, 1) })()
@@ -111,7 +110,7 @@ func TestSearchesThatFindTheirCartAreNotLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, eu, us, _ := startThreeRegions(t, 2)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		const rounds, batch = 3, guestMisses * 4 / 5
 		for range rounds {
 			var readers sync.WaitGroup
@@ -144,7 +143,7 @@ func TestRefusedSearchDeniesNoCartWhileARegionIsBehind(t *testing.T) {
 			t.Errorf("with tokens, %d carts were not found after %d searches", notFound, searched)
 		}
 
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if _, err := s.Read(t.Context(), coldCart(t, eu, us).id, trusted, nil); err != nil {
 			t.Errorf("after the budget was replaced: %v", err)
 		}
@@ -165,10 +164,10 @@ func TestInventedContextsLeaveTheBudgetOfCustomers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, eu, us, asia := startThreeRegions(t, 2)
 		id := wantAddAs(t, us.first(), "ann", "A", "A=1")
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.replaceNodes(us, asia)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		s, seen := eu.first(), rules.ContextOf(us.db.state(id).VV)
 		var flood sync.WaitGroup
@@ -191,10 +190,10 @@ func TestChecksForMarkersWaitForTheDatabase(t *testing.T) {
 		eu := startSingleRegion(t, 3)
 		standby := eu.db.forkStandby()
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		wantAddAs(t, eu.first(), "ann", "A", "A=1")
 		before := standby.allLoads()
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if loads := standby.allLoads() - before; loads > 0 {
 			t.Errorf("the nodes have read the standby %d times without a request", loads)
 		}

@@ -3,10 +3,10 @@ package cart
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // outageNoticed is how long after the start of an outage requests may still wait for the database, or fail.
@@ -21,7 +21,7 @@ func TestOutageDoesNotSlowOtherRegions(t *testing.T) {
 				for range lostNodes {
 					eu.nodes[0].kill()
 				}
-				testutil.Sleep(2 * outageNoticed) // and announced
+				synctest.Sleep(2 * outageNoticed) // and announced
 
 				s := us.first()
 				wantTakes(t, 0, func() { wantAddAs(t, s, "ann", "A", "A=1") })
@@ -50,7 +50,7 @@ func TestRegionWithoutDatabaseProvidesCartsFromMemory(t *testing.T) {
 			}
 		}
 		eu.db.set(outage)
-		testutil.Sleep(meshSettles + outageNoticed)
+		synctest.Sleep(meshSettles + outageNoticed)
 
 		for i, c := range carts {
 			a := c.access()
@@ -68,7 +68,7 @@ func TestRegionWithoutDatabaseFetchesColdCarts(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, outage condition) {
 		_, eu, us, asia := startThreeRegions(t, 3)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		var carts []*client
 		for range 10 { // before and after the other regions have learned of the outage
 			for _, n := range eu.nodes {
@@ -76,11 +76,11 @@ func TestRegionWithoutDatabaseFetchesColdCarts(t *testing.T) {
 				wantWithin(t, 3*meshRoundTrip+50*time.Millisecond, "a cold add", func() { c.do(addN("B", 1)) })
 				carts = append(carts, c)
 			}
-			testutil.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 		}
 
 		eu.db.set(databaseUp)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		for _, c := range carts {
 			wantStored(t, c.id, "A=1 B=1", eu, us, asia)
 		}
@@ -91,14 +91,14 @@ func TestFetchedCartIsSavedAfterTheOutage(t *testing.T) {
 	forEachOutage(t, func(t *testing.T, outage condition) {
 		m, eu, us, asia := startThreeRegions(t, 3)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		c := coldCart(t, us).at(eu.first()) // eu has not pulled it
 		c.do(addN("B", 1))
 		m.cut(eu, us)
 		m.cut(eu, asia)
 
 		eu.db.set(databaseUp)
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		wantStored(t, c.id, "A=1 B=1", eu)
 	})
 }
@@ -109,7 +109,7 @@ func TestRegionWithoutDatabaseDeniesNoGuestCart(t *testing.T) {
 		_, eu, _, _ := startThreeRegions(t, 3)
 		c := coldCart(t, eu)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		c.wantError(rules.Unavailable, addN("B", 1))
 		_, err := eu.first().Read(t.Context(), c.id, Access{Trusted: true}, nil)
 		wantReason(t, err, rules.Unavailable)

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // startPartialPartition returns three regions, of which eu and asia reach only us.
 func startPartialPartition(t *testing.T) (eu, us, asia *meshRegion) {
 	m, eu, us, asia := startThreeRegions(t, 1)
 	m.cut(eu, asia)
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 	return eu, us, asia
 }
 
@@ -36,7 +35,7 @@ func TestThirdRegionProvidesCartsAcrossAPartition(t *testing.T) {
 		inBubble(t, name, func(t *testing.T) {
 			eu, us, asia := startPartialPartition(t)
 			unsaved := create(t, eu.first(), addN("A", 1))
-			testutil.Sleep(meshRoundTrip + 2*outboundDelay)
+			synctest.Sleep(meshRoundTrip + 2*outboundDelay)
 			for _, c := range []*client{unsaved, coldCart(t, eu, us)} {
 				seen := c.contextOf(c.read())
 				wantWithin(t, 2*meshRoundTrip, "the request", func() { arrive(c.at(asia.first()), seen) })
@@ -68,7 +67,7 @@ func TestCartBeyondAFullPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		eu, us, asia := startPartialPartition(t)
 		eu.mesh.cut(eu, us)
-		testutil.Sleep(meshSettles)
+		synctest.Sleep(meshSettles)
 		c := create(t, eu.first(), addN("A", 1))
 		seen := c.contextOf(c.read())
 

@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // startSingleRegion returns a settled region that has no remote regions.
@@ -18,7 +17,7 @@ func startSingleRegion(t *testing.T, nodes int) *meshRegion {
 	r := newMesh(t).region("eu")
 	r.alone = true
 	r.start(nodes)
-	testutil.Sleep(meshSettles)
+	synctest.Sleep(meshSettles)
 	return r
 }
 
@@ -29,14 +28,14 @@ func TestStandbyIsJoinedWithRetainedWrites(t *testing.T) {
 		eu.db.forkStandby()
 		changed.do(addN("B", 1))
 		created := create(t, eu.first(), addN("C", 1))
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.evictEverywhere(changed.id)
 		eu.evictEverywhere(created.id)
 		if reads := eu.db.standbyReads.Load(); reads > 0 {
 			t.Errorf("the standby was read %d times while there was a primary", reads)
 		}
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		want := map[*client]string{cold: "A=1 D=1", changed: "A=1 B=1 D=1", created: "C=1 D=1"}
 		for c, lines := range want {
@@ -45,7 +44,7 @@ func TestStandbyIsJoinedWithRetainedWrites(t *testing.T) {
 			}
 		}
 		eu.db.promote()
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		for c, lines := range want {
 			wantStored(t, c.id, lines, eu)
 		}
@@ -72,18 +71,18 @@ func testErasureThatTheStandbyLacks(t *testing.T, outage condition, fault func(e
 	eu := startSingleRegion(t, 4) // one of them does not own a given cart
 	guest := coldCart(t, eu)
 	erased := wantAddAs(t, eu.first(), "ann", "A", "A=1")
-	testutil.Sleep(meshSaves)
+	synctest.Sleep(meshSaves)
 	eu.db.forkStandby()
 	if _, err := eu.first().Erase(t.Context(), &Request{Cart: guest.id, Access: guest.access()}); err != nil {
 		t.Fatal(err)
 	}
 	wantErasure(t, eu.first(), "ann")
-	testutil.Sleep(meshSaves)
+	synctest.Sleep(meshSaves)
 	eu.evictEverywhere(guest.id)
 	eu.evictEverywhere(erased)
 	eu.db.set(outage)
 	fault(eu)
-	testutil.Sleep(2 * outageNoticed)
+	synctest.Sleep(2 * outageNoticed)
 
 	newest := eu.nodes[len(eu.nodes)-1].Service
 	ann := wantAddAs(t, newest, "ann", "B", "B=1")
@@ -95,7 +94,7 @@ func testErasureThatTheStandbyLacks(t *testing.T, outage condition, fault func(e
 	}
 
 	eu.db.promote()
-	testutil.Sleep(meshSaves)
+	synctest.Sleep(meshSaves)
 	wantStored(t, ann, "B=1", eu)
 	for _, id := range []rules.ID{guest.id, erased} {
 		if state := eu.db.state(id); state == nil || !state.Erased {
@@ -110,7 +109,7 @@ func TestStandbyIsDefiniteOnlyForCustomers(t *testing.T) {
 		eu.db.forkStandby()
 		missing := coldCart(t, eu)
 		eu.db.set(outage)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		missing.wantError(rules.Unavailable, addN("B", 1))
 		_, err := eu.first().Read(t.Context(), missing.id, Access{Trusted: true}, nil)
@@ -119,7 +118,7 @@ func TestStandbyIsDefiniteOnlyForCustomers(t *testing.T) {
 		bob := wantLogin(create(t, eu.first(), addN("B", 1)), "bob", "B=1")
 
 		eu.db.promote()
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		wantStored(t, ann, "A=1", eu)
 		wantStored(t, bob, "B=1", eu)
 	})
@@ -145,14 +144,14 @@ func TestFirstLoginWithASlowDatabase(t *testing.T) {
 				}
 				eu.db.latency.Store(int64(test.latency))
 				defer eu.db.latency.Store(0)
-				testutil.Sleep(outageNoticed)
+				synctest.Sleep(outageNoticed)
 				guest := create(t, eu.first(), addN("A", 1))
 				var err error
 				for range test.attempts {
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // as in the API
 					_, err = guest.s.Merge(ctx, MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token})
 					cancel()
-					testutil.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 				}
 				if err != nil {
 					t.Fatal(err)
@@ -167,17 +166,17 @@ func TestErasureHoldsWhileTheDatabaseIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		eu := startSingleRegion(t, 4)
 		erased := wantAddAs(t, eu.first(), "ann", "A", "A=1")
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.db.forkStandby()
 		wantErasure(t, eu.first(), "ann")
-		testutil.Sleep(meshSaves)
+		synctest.Sleep(meshSaves)
 		eu.evictEverywhere(erased)
 		eu.db.latency.Store(int64(800 * time.Millisecond))
 		last := eu.nodes[3].Service
 		wantAddAs(t, last, "bob", "A", "A=1")
 		ann := wantAddAs(t, last, "ann", "B", "B=1")
 		eu.db.latency.Store(0)
-		testutil.Sleep(2 * meshSaves)
+		synctest.Sleep(2 * meshSaves)
 		wantStored(t, ann, "B=1", eu)
 		if eu.db.standbyReads.Load() == 0 {
 			t.Error("the standby was not read")
@@ -190,7 +189,7 @@ func TestFailingStandbyIsNotDefinite(t *testing.T) {
 		eu := startSingleRegion(t, 3)
 		eu.db.forkStandby().set(outage)
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 		wantNoCustomerCart(t, eu.first())
 	})
 }
@@ -201,7 +200,7 @@ func TestStandbyDoesNotCountTowardDurability(t *testing.T) {
 		c, other := coldCart(t, eu), coldCart(t, eu)
 		eu.db.forkStandby()
 		eu.db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		if r := c.request(addWith("", store.Default)); r.Reached.Database {
 			t.Errorf("the write reached %v without a primary", r.Reached)
@@ -225,7 +224,7 @@ func TestStandaloneNodeReadsNoStandby(t *testing.T) {
 		db.put(x.id, x.states[1])
 		db.forkStandby()
 		db.set(databaseDead)
-		testutil.Sleep(outageNoticed)
+		synctest.Sleep(outageNoticed)
 
 		_, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 		wantReason(t, err, rules.Unavailable)

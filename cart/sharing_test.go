@@ -142,7 +142,7 @@ func TestLoneNodeServesFromMemory(t *testing.T) {
 				t.Errorf("a new cart was read %d times; shared: %v", db.loadsOf(c.id), n.SharedWithin(time.Hour))
 			}
 			before := db.statements.Load()
-			testutil.Sleep(time.Minute + time.Millisecond)
+			synctest.Sleep(time.Minute + time.Millisecond)
 			if got := db.statements.Load() - before; got != 60 {
 				t.Errorf("an idle node sent %d statements for its lease in a minute, want 60", got)
 			}
@@ -156,14 +156,14 @@ func TestOverlappingDeploy(t *testing.T) {
 		db := newDatabase()
 		old := db.start(t)
 		c, idle := create(t, old.Service, addN("A", 1)), create(t, old.Service)
-		testutil.Sleep(lease.Interval / 10)
+		synctest.Sleep(lease.Interval / 10)
 
 		// The old node has not noticed the new one yet.
 		next := db.launch(t)
 		add := c.at(next.Service).begin("", addN("B", 1))
 		wantPending(t, add)
 		c.do(addN("A", 1))
-		testutil.Sleep(lease.Interval)
+		synctest.Sleep(lease.Interval)
 		wantResponse(t, add, "A=1 B=1")
 		c.want("A=2 B=1")
 
@@ -176,7 +176,7 @@ func TestOverlappingDeploy(t *testing.T) {
 		c.do(remove("B"))
 		old.stop()
 
-		testutil.Sleep(takeover)
+		synctest.Sleep(takeover)
 		c.at(next.Service).want("A=3")
 		idle.at(next.Service).want("C=1")
 		wantFromMemory(t, db, c.at(next.Service))
@@ -219,10 +219,10 @@ func TestReadsDuringAnOutageNeedALoneNode(t *testing.T) {
 		}
 		outage := func(during func()) {
 			n.link.cut.Store(true)
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			during()
 			n.link.cut.Store(false)
-			testutil.Sleep(lease.Interval)
+			synctest.Sleep(lease.Interval)
 		}
 		outage(func() { c.want("A=1") })
 		wantFromMemory(t, db, c)
@@ -231,7 +231,7 @@ func TestReadsDuringAnOutageNeedALoneNode(t *testing.T) {
 		stale.at(other.Service).do(addN("B", 1))
 		outage(func() { wantUnavailable(c) })
 		other.stop()
-		testutil.Sleep(takeover)
+		synctest.Sleep(takeover)
 		c.read()
 		outage(func() {
 			c.want("A=1")
@@ -297,7 +297,7 @@ func TestWriteDuringALoginAtAnotherNode(t *testing.T) {
 		db := newDatabase()
 		a, b := db.start(t), db.start(t)
 		guest := create(t, a.Service, addN("A", 1))
-		testutil.Sleep(time.Second) // the reviews at startup are over
+		synctest.Sleep(time.Second) // the reviews at startup are over
 		merged := make(chan struct{})
 		db.hookCommit(func(context.Context, []store.Change) error {
 			db.hookCommit(nil)
@@ -306,10 +306,10 @@ func TestWriteDuringALoginAtAnotherNode(t *testing.T) {
 		})
 		add := guest.begin("", addN("B", 1))
 		mergeIntoAnnCart(t, b.Service, guest)
-		testutil.Sleep(time.Second) // b has found nothing to repair
+		synctest.Sleep(time.Second) // b has found nothing to repair
 		close(merged)
 		wantResponse(t, add, "A=1 B=1")
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantAnnCart(t, b.Service, new(rules.CustomerKey).CartID("ann", "EUR", 0), "A=1 B=1")
 	})
 }
@@ -325,7 +325,7 @@ func TestEarlierReleaseOnTheSameDatabase(t *testing.T) {
 		c.do(addN("A", 1))
 		upgraded.want("A=2")
 		c.do(addN("A", 1))
-		testutil.Sleep(lease.WaryTime + lease.Interval)
+		synctest.Sleep(lease.WaryTime + lease.Interval)
 		upgraded.want("A=3")
 		wantFromMemory(t, db, upgraded)
 
@@ -368,7 +368,7 @@ func shareAtRandom(t *testing.T, random *rand.Rand) {
 		case 2:
 			n.link.noHeartbeat.Store(random.IntN(2) == 0)
 		case 3:
-			testutil.Sleep(time.Duration(random.Int64N(int64(takeover))))
+			synctest.Sleep(time.Duration(random.Int64N(int64(takeover))))
 		case 4:
 			failOver(db, nodes, time.Duration(random.Int64N(int64(takeover))))
 		default:
@@ -392,11 +392,11 @@ func failOver(db *database, nodes []*instance, lag time.Duration) {
 	db.mu.Lock()
 	copied := db.record
 	db.mu.Unlock()
-	testutil.Sleep(lag)
+	synctest.Sleep(lag)
 	for _, n := range nodes {
 		n.link.cut.Store(true)
 	}
-	testutil.Sleep(lease.Duration)
+	synctest.Sleep(lease.Duration)
 	db.mu.Lock()
 	db.record = copied
 	db.mu.Unlock()

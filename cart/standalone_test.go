@@ -13,7 +13,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // fullDatabase is a store with a change log, a lease and a regions note, like PostgreSQL. Its own lock guards all fields.
@@ -116,7 +115,7 @@ func TestStandaloneNodeSavesWhatTheStoreLost(t *testing.T) {
 				idle.do(addN("B", 1))
 				awake.do(addN("B", 1))
 				created := create(t, s, addN("C", 1))
-				testutil.Sleep(2 * standaloneLogEvery)
+				synctest.Sleep(2 * standaloneLogEvery)
 				makeAllIdle(s)
 				awake.read()
 
@@ -124,7 +123,7 @@ func TestStandaloneNodeSavesWhatTheStoreLost(t *testing.T) {
 				db.rollBack(awake.id, oldAwake)
 				db.rollBack(created.id, nil)
 				sign.give(db)
-				testutil.Sleep(sign.within)
+				synctest.Sleep(sign.within)
 				db.wantStored(t, idle, "A=1 B=1")
 				db.wantStored(t, awake, "A=1 B=1")
 				db.wantStored(t, created, "C=1")
@@ -154,14 +153,14 @@ func TestStandaloneNodeRecoversUntilAllIsSaved(t *testing.T) {
 					end := obstruct(db)
 					db.rollBack(c.id, nil)
 					signsOfLoss[sign].give(db)
-					testutil.Sleep(2 * scanEvery)
+					synctest.Sleep(2 * scanEvery)
 					if !s.Stats().Recovering {
 						t.Error("the node does not report that it is recovering")
 					}
 					c.want("A=1")
 
 					end()
-					testutil.Sleep(2 * idleTicks * tick)
+					synctest.Sleep(2 * idleTicks * tick)
 					db.wantStored(t, c, "A=1")
 					if s.Stats().Recovering {
 						t.Error("the node is still recovering")
@@ -189,14 +188,14 @@ func TestStandaloneNodeRecallsErasures(t *testing.T) {
 		s, _ := db.launch(t, Options{})
 		beside, own := erase(old), erase(s)
 		stop()
-		testutil.Sleep(2 * takeover)
+		synctest.Sleep(2 * takeover)
 
 		for id, state := range backup {
 			db.rollBack(id, state)
 		}
 		before.at(s).want("A=1") // loaded before the node has noticed the restore
 		db.incarnation.Add(1)
-		testutil.Sleep(2 * standaloneLogEvery)
+		synctest.Sleep(2 * standaloneLogEvery)
 		for name, c := range map[string]*client{"before its start": before, "by another node": beside, "by itself": own} {
 			_, err := c.at(s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 			if !isNotFound(err) || !db.state(c.id).Erased {
@@ -237,7 +236,7 @@ func TestStandaloneNodeDoesNotSaveAPurgedCart(t *testing.T) {
 		}
 		db.rollBack(c.id, nil) // the other node's purge
 		c.wantError(rules.NotFound, addN("A", 1))
-		testutil.Sleep(2 * scanEvery)
+		synctest.Sleep(2 * scanEvery)
 		if db.state(c.id) != nil {
 			t.Error("the purged cart was saved again")
 		}
@@ -252,12 +251,12 @@ func TestStandaloneNodeFollowsTheLog(t *testing.T) {
 		const writes = 100
 		for range writes {
 			c.do(addN("A", 1))
-			testutil.Sleep(time.Second / 3)
+			synctest.Sleep(time.Second / 3)
 		}
 		var reads int
 		db.locked(func() { reads = db.reads })
 		const idle = 10 * time.Minute
-		testutil.Sleep(idle)
+		synctest.Sleep(idle)
 		db.locked(func() {
 			if len(db.entries) != 1+writes || db.drops > 0 {
 				t.Errorf("logged %d commits, and dropped the log %d times", len(db.entries), db.drops)
@@ -272,7 +271,7 @@ func TestStandaloneNodeFollowsTheLog(t *testing.T) {
 
 		f := residentAt(t, s, db.loggingStore)
 		db.save(f.id, f.states[3]) // as cartd restore does
-		testutil.Sleep(standaloneLogEvery + probeEvery)
+		synctest.Sleep(standaloneLogEvery + probeEvery)
 		wantUnits(t, s, f, 3)
 	})
 }
@@ -294,7 +293,7 @@ func TestStandaloneNodeTrimsNoEarlierThanARegion(t *testing.T) {
 				db := newFullDatabase()
 				db.note, db.noteErr = test.note, test.err
 				db.launch(t, Options{})
-				testutil.Sleep(trimLogEvery + time.Second)
+				synctest.Sleep(trimLogEvery + time.Second)
 				db.locked(func() {
 					if !slices.Equal(db.trims, test.want) {
 						t.Errorf("trimmed the log to %v, want %v", db.trims, test.want)
@@ -319,24 +318,24 @@ func TestStandaloneNodesAndARegionNoticeEachOther(t *testing.T) {
 						t.Fatalf("%s: node %d reports %v", when, i, !want)
 					}
 				}
-				testutil.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 			}
 		}
 		const notice = 2*lease.WatchInterval + 2*lease.Interval
 
 		first, stopFirst := db.launch(t, Options{})
 		region, stopRegion := launchRegion()
-		testutil.Sleep(notice)
+		synctest.Sleep(notice)
 		wantMixed("beside one standalone node", true, first, region)
 		if first.lease.Term() == 0 {
 			t.Error("the region's marks have ended the lease")
 		}
 		second, stopSecond := db.launch(t, Options{})
-		testutil.Sleep(notice)
+		synctest.Sleep(notice)
 		wantMixed("beside two", true, first, second, region)
 
 		stopRegion()
-		testutil.Sleep(lease.RegionTime + 2*lease.Interval)
+		synctest.Sleep(lease.RegionTime + 2*lease.Interval)
 		third, stopThird := db.launch(t, Options{})
 		wantMixed("after the region has stopped", false, first, second, third)
 

@@ -117,7 +117,7 @@ func TestStress(t *testing.T) {
 		}
 		working.Wait()
 		db.hookCommit(nil)
-		testutil.Sleep(2 * commit.MaxRetryDelay)
+		synctest.Sleep(2 * commit.MaxRetryDelay)
 		checkMemory(t, s)
 		if s.Stats().Evicted == 0 {
 			t.Error("nothing was evicted")
@@ -237,7 +237,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	if err := s.Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
-	testutil.Sleep(20 * time.Second)
+	synctest.Sleep(20 * time.Second)
 	wantNothingLeft(t, s)
 	for k := range carts {
 		if got, want := quantityOf(db.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {

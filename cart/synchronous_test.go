@@ -6,7 +6,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // synchronousStore is a store.SynchronousStore whose commits always wait for a standby.
@@ -55,7 +54,7 @@ func TestReplayWaitsForASynchronousCommit(t *testing.T) {
 				result, err := other.try(q)
 				retry <- response{result, err}
 			}()
-			testutil.Sleep(2 * hedgeAfter)
+			synctest.Sleep(2 * hedgeAfter)
 			wantPending(t, retry)
 
 			release()

@@ -13,7 +13,6 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
-	"cartd/internal/testutil"
 )
 
 // loggingStore is a store.ChangeLog whose position is the number of entries. Only save writes to its log.
@@ -157,7 +156,7 @@ func TestIdleNodeReadsOnlyTheLog(t *testing.T) {
 			t.Error("the node is not ready after reading the log")
 		}
 		const idle = 10 * time.Minute
-		testutil.Sleep(idle + time.Second)
+		synctest.Sleep(idle + time.Second)
 		db.locked(func() {
 			if db.rows+db.lookups > 0 || db.reads > int((idle+2*logActiveFor)/idleLogEvery) {
 				t.Errorf("read %d versions, and the log %d times", db.rows+db.lookups, db.reads)
@@ -201,7 +200,7 @@ func TestLoggedChangeReachesAResidentCart(t *testing.T) {
 					db.save(rules.NewID(), f.states[1])
 				}
 				db.save(f.id, f.states[3])
-				testutil.Sleep(idleLogEvery)
+				synctest.Sleep(idleLogEvery)
 				wantUnits(t, s, f, 3)
 				if loads := db.allLoads(); loads > 3 {
 					t.Errorf("%d loads for one resident cart", loads)
@@ -228,7 +227,7 @@ func TestRefreshThatMissesALoggedChangeIsRepeatedOnce(t *testing.T) {
 						return nil
 					}
 				})
-				testutil.Sleep(logActiveFor)
+				synctest.Sleep(logActiveFor)
 				wantUnits(t, s, f, last)
 				if loads := db.allLoads() - before; loads != 2 {
 					t.Errorf("got %d loads, want 2", loads)
@@ -247,7 +246,7 @@ func TestKnownChangesCauseNoLoads(t *testing.T) {
 		deliver(t, s, f.id, payload(f.deltas[2]), payload(f.deltas[3]))
 		db.save(f.id, f.states[2])
 		s.Mark(1, f.id, watermark{stored: extentOf(f.states[2])}.encode())
-		testutil.Sleep(idleLogEvery)
+		synctest.Sleep(idleLogEvery)
 		if loads := db.loadsOf(f.id); loads != 1 {
 			t.Errorf("got %d loads, want 1", loads)
 		}
@@ -271,7 +270,7 @@ func TestChangeLoggedDuringALoadIsNotMissed(t *testing.T) {
 		})
 		wantUnits(t, s, f, 1)
 		db.put(f.id, f.states[2])
-		testutil.Sleep(idleLogEvery)
+		synctest.Sleep(idleLogEvery)
 		wantUnits(t, s, f, 2)
 	})
 }
@@ -295,13 +294,13 @@ func TestLostCommitsAreSavedAgain(t *testing.T) {
 				s, _ := startLogging(t, db)
 				f := residentAt(t, s, db)
 				db.save(late.id, tombstone)
-				testutil.Sleep(scanEvery + 5*time.Second)
+				synctest.Sleep(scanEvery + 5*time.Second)
 
 				db.rollBack(f.id, nil)
 				db.rollBack(early.id, early.states[1])
 				db.rollBack(late.id, late.states[1])
 				test.sign(db)
-				testutil.Sleep(test.within)
+				synctest.Sleep(test.within)
 				if db.state(f.id) == nil || !db.state(early.id).Erased || !db.state(late.id).Erased || s.Stats().Recovering {
 					t.Errorf("saved again: the cart %v, the erasure before startup %v, the later one %v; still recovering: %v",
 						db.state(f.id) != nil, db.state(early.id).Erased, db.state(late.id).Erased, s.Stats().Recovering)
@@ -320,11 +319,11 @@ func TestRestoredCartIsErasedAgainAfterALoad(t *testing.T) {
 		db.rollBack(f.id, f.states[1])
 		f.client(t, s).read()
 		db.incarnation.Add(1)
-		testutil.Sleep(2 * probeEvery)
+		synctest.Sleep(2 * probeEvery)
 		if _, err := f.client(t, s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); !isNotFound(err) {
 			t.Errorf("a write got %v, want not found", err)
 		}
-		testutil.Sleep(2 * maxPause)
+		synctest.Sleep(2 * maxPause)
 		if !db.state(f.id).Erased {
 			t.Error("the cart was not erased again in the store")
 		}
@@ -339,9 +338,9 @@ func TestRoutineComparisonIsPaced(t *testing.T) {
 			db.put(db.erasures[len(db.erasures)-1], &crdt.State{Erased: true})
 		}
 		startLogging(t, db)
-		testutil.Sleep(scanEvery)
+		synctest.Sleep(scanEvery)
 		db.locked(func() { db.lookups = 0 })
-		testutil.Sleep(scanEvery)
+		synctest.Sleep(scanEvery)
 		db.locked(func() {
 			if want := len(db.erasures) / 2; db.lookups < want-2*recheckPage || db.lookups > want+recheckPage {
 				t.Errorf("compared %d carts in a minute, want about %d", db.lookups, want)
@@ -357,7 +356,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 		resident, stored := residentAt(t, s, db), newPeerCart(t, time.Now(), 1)
 		db.put(stored.id, stored.states[1])
 		peers.old.Store(true)
-		testutil.Sleep(2 * probeEvery)
+		synctest.Sleep(2 * probeEvery)
 		if !s.Indexed() || !inspect(s, stored.id).Indexed || s.UsesLog() {
 			t.Error("the node has not indexed the store")
 		}
@@ -369,7 +368,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 
 		db.put(resident.id, resident.states[2]) // the old node's last commit
 		peers.old.Store(false)
-		testutil.Sleep(2 * probeEvery)
+		synctest.Sleep(2 * probeEvery)
 		if !s.Indexed() || inspect(s, stored.id).Indexed || s.Seeded() != [slots.Count / 64]uint64{} {
 			t.Error("the node has kept its full index")
 		}
@@ -416,7 +415,7 @@ func TestLoggedChangeIsReadOnlyFromTheStore(t *testing.T) {
 		peers.mu.Unlock()
 
 		db.save(f.id, f.states[2])
-		testutil.Sleep(idleLogEvery + probeEvery)
+		synctest.Sleep(idleLogEvery + probeEvery)
 		wantUnits(t, s, f, 2)
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // A ticket allows following one cart for a minute, at any node that has the cart. It allows nothing else.
@@ -74,7 +73,7 @@ func TestTicket(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		testutil.Sleep(TicketTime)
+		synctest.Sleep(TicketTime)
 		if opens(s, c.id, text) {
 			t.Error("an expired ticket is accepted")
 		}

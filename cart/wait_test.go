@@ -8,7 +8,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func TestContextAhead(t *testing.T) {
@@ -49,7 +48,7 @@ func TestContextAhead(t *testing.T) {
 				_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{rules.PutCode{Code: "X"}})})
 				responses <- err
 			}()
-			testutil.Sleep(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			c.do(addN("A", 1))
 			for range 2 {
 				if err := <-responses; err != nil {

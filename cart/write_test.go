@@ -11,7 +11,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 func TestNoDirtyReads(t *testing.T) {
@@ -137,7 +136,7 @@ func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s)
 		finishWrite := c.holdWriteLock()
-		testutil.Sleep(3 * idleTicks * tick)
+		synctest.Sleep(3 * idleTicks * tick)
 		if !inspect(s, c.id).Awake || evictOne(s, c.id) {
 			t.Error("the cart was evicted or made idle during a write")
 		}

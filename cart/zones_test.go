@@ -9,7 +9,6 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 // Start ids of peers.
@@ -202,7 +201,7 @@ func TestDefaultWriteCommitsInPlaceOfAnotherZone(t *testing.T) {
 			withPreferredZone(t, test.lost, func(t *testing.T, c *client, _ *fakeStore, peers zonedPeers) {
 				write := c.begin("", addN("A", 1))
 				peers.acknowledgeLast(sameZone)
-				testutil.Sleep(test.delay)
+				synctest.Sleep(test.delay)
 
 				if result := wantResponse(t, write, "A=1"); !result.Reached.Database {
 					t.Errorf("got %v, want a commit", result.Reached)
@@ -223,12 +222,12 @@ func TestDefaultWriteGivesUpOnOtherZones(t *testing.T) {
 			defer release()
 
 			write := c.begin("", addN("A", 1))
-			testutil.Sleep(quorumAfter)
+			synctest.Sleep(quorumAfter)
 			peers.acknowledgeLast(sameZone)
-			testutil.Sleep(preferZonesFor - quorumAfter - time.Millisecond)
+			synctest.Sleep(preferZonesFor - quorumAfter - time.Millisecond)
 			wantPending(t, write)
 
-			testutil.Sleep(time.Millisecond)
+			synctest.Sleep(time.Millisecond)
 			wantResponse(t, write, "A=1")
 		})
 	}
@@ -247,7 +246,7 @@ func TestDefaultWriteOnLocalStores(t *testing.T) {
 				write := x.client(t, s).begin("", addN("A", 1))
 				peers.acknowledgeLast(sameZone)
 				if !lost {
-					testutil.Sleep(flush.HedgeAfter)
+					synctest.Sleep(flush.HedgeAfter)
 					wantPending(t, write)
 					peers.spreads()[1].held(otherZone) // the first brought the predecessors to the slow peer
 				}

@@ -83,7 +83,7 @@ func (w twoDatabases) newcomer(host int, db *fakeDatabase, seeds ...int) testNod
 
 func (w twoDatabases) established(host int, db *fakeDatabase, seeds ...int) testNode {
 	n := start(w.t, w.options(host, db, replication.Active, seeds...))
-	testutil.Sleep(time.Second)
+	synctest.Sleep(time.Second)
 	return n
 }
 
@@ -94,18 +94,18 @@ func TestAdmissionRefusesAnotherDatabase(t *testing.T) {
 	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
 		a, b := w.established(1, w.right), w.established(2, w.right, 1)
 		stray := w.newcomer(3, w.wrong, 1)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(t, "refused", stray.isRefused(), true)
 		expect(t, "reported", len(a.Databases().Different), 1)
 
 		w.right.down.Store(true)
-		testutil.Sleep(2 * samedb.RefusalLasts)
+		synctest.Sleep(2 * samedb.RefusalLasts)
 		expect(t, "refused during an outage", stray.isRefused(), true)
 		expect(t, "apart", linked(a, b) && linked(stray), true)
 
 		w.right.down.Store(false)
 		stray.redirect(w.right)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "linked with the right database", linked(a, b, stray), true)
 		expect(t, "report", stray.Databases(), DatabaseReport{})
 	})
@@ -121,18 +121,18 @@ func TestAdmissionAtAReusedAddress(t *testing.T) {
 				a, b := w.established(1, w.right), w.established(2, w.right, 1)
 				_ = end(w.established(3, w.right, 1))
 				staging := w.newcomer(3, w.wrong, 9)
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				expect(t, "apart", linked(a, b) && linked(staging), true)
 				expect(t, "kept from serving by nodes that are not its seeds", staging.isRefused(), false)
 				staging.SetState(replication.Active)
-				testutil.Sleep(nextComparison)
+				synctest.Sleep(nextComparison)
 				expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: staging.Status().Self.Name, Unrelated: true}})
 
 				w.wrong.down.Store(true)
 				second := w.established(4, w.wrong, 3)
 				_ = staging.Stop(t.Context())
 				staging = w.established(3, w.wrong, 4)
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				expect(t, "apart after starts during an outage", linked(a, b) && linked(staging, second), true)
 				expect(t, "report", a.Databases(), DatabaseReport{})
 			})
@@ -146,12 +146,12 @@ func TestAdmissionDuringAnOutageIsCheckedAgain(t *testing.T) {
 		a, b, stray := w.established(1, w.right), w.established(2, w.right, 1), w.established(3, w.wrong, 1)
 		expect(t, "linked during the outage", linked(a, b, stray), true)
 		w.right.down.Store(false)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "differences", []int{len(a.Databases().Different), len(stray.Databases().Different)}, []int{1, 2})
 		expect(t, "still linked", linked(a, b, stray), true)
 
 		healthy := w.newcomer(4, w.right, 3, 1)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(t, "a node with the right database is refused", healthy.isRefused(), false)
 	})
 }
@@ -161,14 +161,14 @@ func TestAdmissionOutlastsAPartitionWithTwoPrimaries(t *testing.T) {
 		a, b := w.established(1, w.right), w.established(2, w.right, 1)
 		w.network.cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
 		b.redirect(w.wrong)
-		testutil.Sleep(2 * samedb.RefusalLasts)
+		synctest.Sleep(2 * samedb.RefusalLasts)
 		w.network.heal([]string{"10.0.0.1"}, []string{"10.0.0.2"})
-		testutil.Sleep(2 * rejoinEvery)
+		synctest.Sleep(2 * rejoinEvery)
 		expect(t, "linked", linked(a, b), true)
 		expect(t, "differences", len(a.Databases().Different), 1)
 		expect(t, "a node yields", a.isRefused() || b.isRefused(), false)
 		a.redirect(w.wrong)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "report", a.Databases(), DatabaseReport{})
 	})
 }
@@ -180,12 +180,12 @@ func TestAdmissionWhenAllStartAtOnce(t *testing.T) {
 		for i := range testutil.InDefaultTier(4, 8) {
 			healthy = append(healthy, w.newcomer(2+i, w.right, 1, 2, 3))
 		}
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		expect(t, "the stray is refused", stray.isRefused(), true)
 		for _, n := range healthy {
 			expect(t, "a healthy node is refused", n.isRefused(), false)
 		}
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		expect(t, "linked", linked(healthy...), true)
 	})
 }
@@ -194,20 +194,20 @@ func TestAdmissionWhenTheOnlySeedRestarts(t *testing.T) {
 	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
 		a := w.established(1, w.right, 2)
 		stray := w.newcomer(2, w.wrong, 1)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		_ = a.Stop(t.Context())
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		a = w.newcomer(1, w.right, 2)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(t, "refused", []bool{a.isRefused(), stray.isRefused()}, []bool{false, true})
 		a.SetState(replication.Active)
 		for range 2 * samedb.RefusalLasts / time.Second {
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			expect(t, "refused by the new process", stray.isRefused(), true)
 		}
 		expect(t, "time of the last rejected connection", a.Status().RefusedAt, time.Time{})
 		_ = a.Stop(t.Context())
-		testutil.Sleep(samedb.RefusalLasts + 2*time.Second)
+		synctest.Sleep(samedb.RefusalLasts + 2*time.Second)
 		expect(t, "refused after the region has gone", stray.isRefused(), false)
 	})
 }
@@ -217,7 +217,7 @@ func TestAdmissionOfNodesThatCannotCompare(t *testing.T) {
 		old, a, b := w.established(1, nil), w.established(2, w.right, 1), w.established(3, nil, 2)
 		expect(t, "linked", linked(old, a, b), true)
 		stray := w.newcomer(4, w.wrong, 1)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "refused although its seed cannot compare", stray.isRefused(), true)
 	})
 }
@@ -228,7 +228,7 @@ func TestAdmissionKeepsARefusedNodeFromBridging(t *testing.T) {
 		o := w.options(2, w.wrong, replication.Joining, 1)
 		o.WANListen = "0.0.0.0:7948"
 		stray := start(t, o)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "bridge", stray.Status().Self.Bridge, false)
 	})
 }
@@ -238,7 +238,7 @@ func (w twoDatabases) withheld() (member, newcomer testNode) {
 	w.wrong.publisher.Store(w.right)
 	member = w.established(1, w.right)
 	newcomer = w.newcomer(2, w.wrong, 1)
-	testutil.Sleep(100 * time.Millisecond)
+	synctest.Sleep(100 * time.Millisecond)
 	expect(w.t, "kept from serving", newcomer.isRefused(), true)
 	expect(w.t, "apart", linked(member) && linked(newcomer), true)
 	expect(w.t, "differences after one comparison", len(member.Databases().Different), 0)
@@ -248,17 +248,17 @@ func (w twoDatabases) withheld() (member, newcomer testNode) {
 func TestAdmissionRefusesASubscriber(t *testing.T) {
 	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
 		a, stray := w.withheld()
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: stray.Status().Self.Name}})
 
 		w.right.down.Store(true)
-		testutil.Sleep(2 * samedb.RefusalLasts)
+		synctest.Sleep(2 * samedb.RefusalLasts)
 		expect(t, "refused during an outage", stray.isRefused(), true)
 		expect(t, "apart", linked(a) && linked(stray), true)
 
 		w.right.down.Store(false)
 		stray.redirect(w.right)
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "linked with the right database", linked(a, stray), true)
 	})
 }
@@ -272,7 +272,7 @@ func TestAdmissionAfterASingleOneWayProbe(t *testing.T) {
 			withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
 				a, b := w.withheld()
 				next(w, b)
-				testutil.Sleep(2 * time.Second)
+				synctest.Sleep(2 * time.Second)
 				expect(t, "linked", linked(a, b), true)
 				expect(t, "report", b.Databases(), DatabaseReport{})
 			})
@@ -284,10 +284,10 @@ func TestAdmissionStaysWithheldDuringSilence(t *testing.T) {
 	withTwoDatabases(t, func(t *testing.T, w twoDatabases) {
 		a, stray := w.withheld()
 		w.network.cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
-		testutil.Sleep(samedb.RefusalLasts / 2)
+		synctest.Sleep(samedb.RefusalLasts / 2)
 		expect(t, "kept from serving", stray.isRefused(), true)
 		w.network.heal([]string{"10.0.0.1"}, []string{"10.0.0.2"})
-		testutil.Sleep(nextComparison)
+		synctest.Sleep(nextComparison)
 		expect(t, "refused", stray.isRefused(), true)
 		expect(t, "apart", linked(a) && linked(stray), true)
 	})
@@ -299,7 +299,7 @@ func TestAdmissionOnlyReportsAMemberOnASubscriber(t *testing.T) {
 		w.wrong.publisher.Store(w.right)
 		b.redirect(w.wrong)
 		for range (samedb.SampleEvery + nextComparison) / time.Second {
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			expect(t, "linked", linked(a, b), true)
 		}
 		expect(t, "differences", a.Databases().Different, []OtherDatabase{{Name: b.Status().Self.Name, Member: true}})

@@ -60,10 +60,10 @@ func TestChurn(t *testing.T) {
 					n.put(id, word)
 				}
 			}
-			testutil.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
+			synctest.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
 		}
 		network.heal(ips, ips)
-		testutil.Sleep(rejoinEvery + 15*time.Second)
+		synctest.Sleep(rejoinEvery + 15*time.Second)
 		var up []testNode
 		for _, ip := range ips {
 			if n, ok := nodes[ip]; ok {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // machine drives a Core from several goroutines, as Node does.
@@ -82,7 +81,7 @@ func TestConcurrentUse(t *testing.T) {
 			}
 		})
 		writers.Wait()
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		stop()
 		all.Wait()
 		for _, m := range machines[2:] {

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 func TestJobs(t *testing.T) {
@@ -45,7 +43,7 @@ func TestJobs(t *testing.T) {
 			}
 		}
 		mu.Unlock()
-		testutil.Sleep(4500 * time.Millisecond)
+		synctest.Sleep(4500 * time.Millisecond)
 		j.spawn(7, func(ctx context.Context) { <-ctx.Done() })
 		cancel()
 		j.wait()

@@ -169,7 +169,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 				network := newMemoryNetwork()
 				target := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 1 << 63}})
 				other := start(t, Options{Network: network.host(hosts[1]), Join: []string{target.addr()}})
-				testutil.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 				if !linked(target, other) {
 					t.Fatal("the nodes did not form a cluster")
 				}
@@ -184,7 +184,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 				}
 				synctest.Wait()
 				conn.Close()
-				testutil.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				for why, n := range target.Status().Refused {
 					if want := map[bool]uint64{true: 1}[why == string(tt.why)]; n != want {
 						t.Errorf("%s: unexpected count %d", why, n)

@@ -4,10 +4,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // Sharing keys with a stranger at a former member's address would merge two installations.
@@ -30,7 +30,7 @@ func TestOnlyASeedShouldGetTheSameKeys(t *testing.T) {
 			stranger := w.options(2, nil, replication.Active)
 			stranger.Keys = ring(GenerateKey())
 			start(t, stranger)
-			testutil.Sleep(rejoinEvery + 5*time.Second)
+			synctest.Sleep(rejoinEvery + 5*time.Second)
 			expect(t, "warned", strings.Contains(log.String(), "rejected this node's cluster key"), true)
 			expect(t, "advised the same keys", strings.Contains(log.String(), "the same keys"), len(seeds) > 0)
 		})

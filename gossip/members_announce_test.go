@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // A node announces a state change repeatedly, because memberlist may lose more than one announcement.
@@ -35,11 +34,11 @@ func testLostAnnouncements(t *testing.T, partition time.Duration) {
 			tune: func(c *memberlist.Config) { c.ProbeInterval, c.PushPullInterval = time.Hour, time.Hour },
 		}))
 	}
-	testutil.Sleep(5 * time.Second)
+	synctest.Sleep(5 * time.Second)
 	healAt := time.Now().Add(partition)
 	network.cut(hosts[:1], hosts[1:])
 	nodes[0].SetState(replication.Draining)
-	testutil.Sleep(time.Until(healAt))
+	synctest.Sleep(time.Until(healAt))
 	network.heal(hosts[:1], hosts[1:])
 	know := func() (n int) {
 		for _, other := range nodes[1:] {
@@ -54,7 +53,7 @@ func testLostAnnouncements(t *testing.T, partition time.Duration) {
 	if know() > 0 {
 		t.Fatal("an announcement got through the partition")
 	}
-	testutil.Sleep(reannounceAfter + 2*time.Second)
+	synctest.Sleep(reannounceAfter + 2*time.Second)
 	if n := know(); n != 2 {
 		t.Errorf("%d peers know the new state, want 2", n)
 	}

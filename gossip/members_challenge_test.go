@@ -17,7 +17,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // recording holds the gossip traffic captured on a memoryNetwork.
@@ -142,16 +141,16 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 		var nodes []testNode
 		for _, ip := range hosts {
 			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		remote := tape.start(t, network.host("10.0.2.1"), "us", "10.0.2.1")
 		awaitBridges(t, nodes, []testNode{remote})
 		recorded := tape.snapshot()
 		survivor := nodes[0]
 		_, _, _ = nodes[1].Close(), nodes[2].Stop(t.Context()), remote.Close()
-		testutil.Sleep(longPartition)
+		synctest.Sleep(longPartition)
 		successor := tape.start(t, network.host(hosts[2]), "eu", hosts[0])
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 
 		recorded.impersonate(t, network.host(hosts[1]))
 		recorded.replay(t, network.host("10.0.0.9"), hosts[0])
@@ -160,7 +159,7 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 			t.Fatal("memberlist ignored the recording, so the test proves nothing")
 		}
 		for range 100 {
-			testutil.Sleep(200 * time.Millisecond)
+			synctest.Sleep(200 * time.Millisecond)
 			for _, n := range []testNode{survivor, successor} {
 				s := n.Status()
 				if len(s.Members) != 1 || len(s.WAN) != 1 || s.Core.Placement.Sites != 2 || len(s.Core.Regions[0].Bridges) != 0 {
@@ -181,16 +180,16 @@ func TestReplayHarmsNoLiveNode(t *testing.T) {
 		for _, ip := range hosts {
 			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
 		}
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		nodes[2].SetState(replication.Draining)
 		network.cut(hosts[:2], hosts[2:])
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		recorded := tape.snapshot()
 		network.heal(hosts, hosts)
 		for _, n := range nodes {
 			n.SetState(replication.Active)
 		}
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		for _, ip := range hosts {
 			recorded.replay(t, network.host("10.0.0.9"), ip)
 			for _, n := range nodes {
@@ -210,7 +209,7 @@ func TestMemberNeedsNoLink(t *testing.T) {
 		a := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 2}})
 		a.listener.Close()
 		b := start(t, Options{Network: network.host(hosts[1]), Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		for _, n := range []testNode{a, b} {
 			if s := n.Status(); len(s.Members) != 1 || s.Connections[0].Up {
 				t.Errorf("%+v, %+v", s.Members, s.Connections)
@@ -226,12 +225,12 @@ func TestCandidateThatAnswersLate(t *testing.T) {
 		nodes := startMemory(t, network)
 		network.cut(hosts[2:], []string{"10.0.0.4"})
 		newcomer := start(t, Options{Network: network.host("10.0.0.4"), Join: []string{nodes[0].addr()}})
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if _, away := newcomer.Uncovered(); away != 1 || len(newcomer.Status().Members) != 2 {
 			t.Errorf("%d away, %+v", away, newcomer.Status().Members)
 		}
 		network.heal(hosts[2:], []string{"10.0.0.4"})
-		testutil.Sleep(maxChallengeDelay + time.Second)
+		synctest.Sleep(maxChallengeDelay + time.Second)
 		if !linked(append(nodes, newcomer)...) {
 			t.Error("the newcomer is not linked after the network healed")
 		}
@@ -258,7 +257,7 @@ func TestLinkBeforeTheJoinEnds(t *testing.T) {
 			Member: replication.Member{Start: math.MaxUint64, State: replication.Joining},
 			tune:   func(c *memberlist.Config) { c.Merge = held },
 		})
-		testutil.Sleep(50 * time.Millisecond) // too short for gossip to tell the other nodes
+		synctest.Sleep(50 * time.Millisecond) // too short for gossip to tell the other nodes
 		if peers, members := newcomer.Core().Peers(), len(newcomer.Status().Members); peers != 1 || members != 0 {
 			t.Errorf("got %d peers and %d members, want 1 and 0", peers, members)
 		}
@@ -266,7 +265,7 @@ func TestLinkBeforeTheJoinEnds(t *testing.T) {
 			t.Error("the newcomer waits for no other node")
 		}
 		close(held)
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		if linked, away := newcomer.Uncovered(); linked != 0 || away != 0 {
 			t.Errorf("after the join, the newcomer waits for %d linked nodes and %d others", linked, away)
 		}

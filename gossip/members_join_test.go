@@ -18,14 +18,14 @@ func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 		network := newMemoryNetwork()
 		startAt := func(host, region string, join, joinWAN []string) testNode {
 			n := start(t, Options{Network: network.host(host), Member: replication.Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
-			testutil.Sleep(convergeTime)
+			synctest.Sleep(convergeTime)
 			return n
 		}
 		stop := func(n testNode) {
 			n.SetState(replication.Draining)
-			testutil.Sleep(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			_ = n.Stop(t.Context())
-			testutil.Sleep(5 * convergeTime)
+			synctest.Sleep(5 * convergeTime)
 		}
 		seeds := []string{"10.0.1.1:7948", "10.0.2.1:7948"}
 		first, us := startAt("10.0.1.1", "eu", nil, nil), startAt("10.0.2.1", "us", nil, seeds)
@@ -52,17 +52,17 @@ func TestRemovedKeyIsReported(t *testing.T) {
 		good := startAt("10.0.0.1", testKey, replication.Active)
 		late := []testNode{startAt("10.0.0.2", removed, replication.Joining), startAt("10.0.0.3", removed, replication.Joining)}
 		for _, wait := range []time.Duration{time.Second, convergeTime} {
-			testutil.Sleep(wait)
+			synctest.Sleep(wait)
 			expect(t, "RefusedBy of the active node", good.RefusedBy(), nil)
 			for _, n := range late {
 				expect(t, "RefusedBy with a removed key", n.RefusedBy(), seeds[:1])
 			}
 		}
 		expect(t, "SetKeys error", late[0].SetKeys(ring(testKey)), nil)
-		testutil.Sleep(2 * rejoinEvery)
+		synctest.Sleep(2 * rejoinEvery)
 		expect(t, "RefusedBy with the right key", late[0].RefusedBy(), nil)
 		_ = good.Close()
-		testutil.Sleep(2 * rejoinEvery)
+		synctest.Sleep(2 * rejoinEvery)
 		expect(t, "RefusedBy without active nodes", late[1].RefusedBy(), nil)
 	})
 }
@@ -75,7 +75,7 @@ func TestDuplicateRegionName(t *testing.T) {
 		us := bridges(startRegions(t, network, "eu", "us")[1])
 		expectDivided := func(want bool) {
 			t.Helper()
-			testutil.Sleep(convergeTime)
+			synctest.Sleep(convergeTime)
 			for _, n := range us {
 				expect(t, "divided", slices.ContainsFunc(n.Status().Core.Regions, func(r replication.RegionStatus) bool { return r.Divided }), want)
 			}
@@ -105,10 +105,10 @@ func TestSilentSeeds(t *testing.T) {
 					Member: replication.Member{State: replication.Joining},
 				})
 
-				testutil.Sleep(silentAfter)
+				synctest.Sleep(silentAfter)
 				for range 100 {
 					expect(t, "HasSilentSeed", n.HasSilentSeed(), test.silent)
-					testutil.Sleep(100 * time.Millisecond)
+					synctest.Sleep(100 * time.Millisecond)
 				}
 				expect(t, "concurrent joins of one address", network.duplicates.Load(), 0)
 

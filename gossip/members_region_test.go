@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 func conflictOf(n testNode) string {
@@ -27,15 +26,15 @@ func TestRegionIsRenamed(t *testing.T) {
 		for i := range nodes {
 			startAt(i, "local", replication.Active)
 		}
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		for i, want := range [][]string{{"local", "", ""}, {"", "", "eu"}, {"", "", ""}} {
 			_ = nodes[i].Stop(t.Context())
 			startAt(i, "eu", replication.Joining)
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if i == 0 {
 				expect(t, "conflict before the node would become active", conflictOf(nodes[0]), "local")
 			}
-			testutil.Sleep(3 * rivalFor)
+			synctest.Sleep(3 * rivalFor)
 			expect(t, "conflicts", []string{conflictOf(nodes[0]), conflictOf(nodes[1]), conflictOf(nodes[2])}, want)
 		}
 	})
@@ -49,10 +48,10 @@ func TestRegionConflictEndsWithTheRival(t *testing.T) {
 		second := start(t, Options{
 			Network: network.host("10.0.0.2"), Member: replication.Member{Region: "eu", State: replication.Joining}, Join: []string{"10.0.0.1:7946"},
 		})
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(t, "conflicts", []string{conflictOf(first), conflictOf(second)}, []string{"", "local"})
 		_ = first.Close()
-		testutil.Sleep(rivalFor + time.Second)
+		synctest.Sleep(rivalFor + time.Second)
 		expect(t, "conflict after the rival has gone", conflictOf(second), "")
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // countInformed returns how many other nodes list subject with the given state.
@@ -44,14 +43,14 @@ func TestStateReachesEveryPeerOverTheLinks(t *testing.T) {
 			}
 			nodes, addresses = append(nodes, n), append(addresses, n.addr())
 		}
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 
 		for _, state := range []replication.MemberState{replication.Active, replication.Joining, replication.Active, replication.Draining} {
 			var changing sync.WaitGroup
 			for _, n := range nodes {
 				changing.Go(func() { n.SetState(state) })
 			}
-			testutil.Sleep(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			for _, n := range nodes {
 				if informed := countInformed(nodes, n, state); informed != size-1 {
 					t.Errorf("%d of %d peers know that %s is %v", informed, size-1, n.addr(), state)

@@ -408,7 +408,7 @@ func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
 	for _, ip := range hosts {
 		nodes = append(nodes, start(t, Options{Network: network.host(ip), Join: []string{hosts[0] + ":7946"}}))
 	}
-	testutil.Sleep(5 * time.Second)
+	synctest.Sleep(5 * time.Second)
 	if !linked(nodes...) {
 		t.Fatal("the nodes did not form a cluster")
 	}
@@ -428,7 +428,7 @@ func TestSplitHeals(t *testing.T) {
 		id := cartID(1)
 		a.put(id, "a")
 		b.put(id, "b")
-		testutil.Sleep(longPartition)
+		synctest.Sleep(longPartition)
 		if !linked(a) || !linked(b, c) || !c.has(id, "b") {
 			t.Fatal("the partition did not split the cluster as expected")
 		}
@@ -436,7 +436,7 @@ func TestSplitHeals(t *testing.T) {
 			t.Fatalf("got %d members, want 1", known)
 		}
 		network.heal(hosts[:1], hosts[1:])
-		testutil.Sleep(rejoinEvery + 5*time.Second)
+		synctest.Sleep(rejoinEvery + 5*time.Second)
 		if !linked(nodes...) {
 			t.Errorf("still split 20 s after the network healed: %+v", a.Status().Members)
 		}
@@ -455,7 +455,7 @@ func TestSplitLastsWithoutRejoin(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)
 		network.cut(hosts[:1], hosts[1:])
-		testutil.Sleep(longPartition)
+		synctest.Sleep(longPartition)
 		for _, n := range nodes {
 			n.members.mu.Lock()
 			clear(n.members.rejoin.lost)
@@ -463,7 +463,7 @@ func TestSplitLastsWithoutRejoin(t *testing.T) {
 			n.members.mu.Unlock()
 		}
 		network.heal(hosts[:1], hosts[1:])
-		testutil.Sleep(longPartition)
+		synctest.Sleep(longPartition)
 		if !linked(nodes[0]) || !linked(nodes[1], nodes[2]) {
 			t.Error("the cluster healed without the rejoin loop")
 		}
@@ -481,7 +481,7 @@ func TestLinkThatBreaksComesBack(t *testing.T) {
 		if linked(nodes...) {
 			t.Fatal("still linked")
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if !linked(nodes...) {
 			t.Error("no link after a second")
 		}
@@ -522,7 +522,7 @@ func TestConflicts(t *testing.T) {
 		if _, err := double.Join([]string{hosts[0] + ":7946"}); err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if !linked(nodes...) {
 			t.Error("the conflict broke the cluster's links")
 		}
@@ -542,7 +542,7 @@ func TestOtherRegionIsRejected(t *testing.T) {
 		stranger := start(t, Options{
 			Network: network.host("10.0.0.9"), Member: replication.Member{Region: "mars"}, Join: []string{hosts[0] + ":7946"},
 		})
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		if !linked(nodes...) || !linked(stranger) {
 			t.Error("a node of another region joined")
 		}

@@ -85,7 +85,7 @@ func (n *memoryNetwork) cutOneWay(source string, destinations []string) {
 // suspicion timer that started during a partition can expire long after it.
 func longestSplit(d time.Duration, healthy func() bool) (longest time.Duration) {
 	lastHealthy := time.Now()
-	for end := time.Now().Add(d); time.Now().Before(end); testutil.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(d); time.Now().Before(end); synctest.Sleep(100 * time.Millisecond) {
 		longest = max(longest, time.Since(lastHealthy))
 		if healthy() {
 			lastHealthy = time.Now()
@@ -125,12 +125,12 @@ func TestShortPartitionHealsQuickly(t *testing.T) {
 							Join: []string{hosts[0] + ":7946"},
 						}))
 					}
-					testutil.Sleep(3 * time.Second)
+					synctest.Sleep(3 * time.Second)
 					if !linked(nodes...) {
 						t.Fatal("the nodes did not form a cluster")
 					}
 					tt.cut(network)
-					testutil.Sleep(length)
+					synctest.Sleep(length)
 					network.heal(hosts, hosts)
 					if got := longestSplit(20*time.Second, func() bool { return linked(nodes...) }); got > healWithin {
 						t.Errorf("split for %v on a healthy network, want at most %v", got, healWithin)
@@ -159,7 +159,7 @@ func TestShortWANPartitionHealsQuickly(t *testing.T) {
 				}
 				awaitBridges(t, regions...)
 				network.cut(hosts[:1], hosts[1:])
-				testutil.Sleep(time.Duration(seconds) * time.Second)
+				synctest.Sleep(time.Duration(seconds) * time.Second)
 				network.heal(hosts, hosts)
 				healthy := func() bool {
 					return notBridged(regions) == "" && len(regions[0][0].Status().WAN) == 1 && len(regions[1][0].Status().WAN) == 1
@@ -213,7 +213,7 @@ func TestDeadSeedsDoNotDelayRejoin(t *testing.T) {
 		await(t, "two linked nodes", func() bool { return linked(nodes...) })
 		network.cut(hosts[:1], hosts[1:])
 		await(t, "two separate nodes", func() bool { return linked(nodes[0]) && linked(nodes[1]) })
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		network.heal(hosts, hosts)
 		if got := longestSplit(20*time.Second, func() bool { return linked(nodes...) }); got > healWithin {
 			t.Errorf("split for %v on a healthy network, want at most %v", got, healWithin)

@@ -34,7 +34,7 @@ func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (node
 			n.SetState(replication.Active)
 		}
 	}
-	testutil.Sleep(2 * resignAfter) // let the first nodes to become active resign as bridges
+	synctest.Sleep(2 * resignAfter) // let the first nodes to become active resign as bridges
 	awaitBridges(t, nodes...)
 	for i, region := range nodes {
 		if !linked(region...) {
@@ -82,7 +82,7 @@ const convergeTime = time.Minute
 func awaitBridges(t testing.TB, regions ...[]testNode) {
 	t.Helper()
 	var wrong string
-	for began := time.Now(); time.Since(began) < convergeTime; testutil.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < convergeTime; synctest.Sleep(100 * time.Millisecond) {
 		wrong = notBridged(regions)
 		if wrong == "" {
 			return
@@ -147,7 +147,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 			joins = startIn("eu", 1, host+1, "10.0.2.1:7948")
 			eu = append(eu, joins)
 		}
-		testutil.Sleep(2 * resignAfter) // let the first nodes to start resign as bridges
+		synctest.Sleep(2 * resignAfter) // let the first nodes to start resign as bridges
 		awaitBridges(t, eu, us)
 		if joins.wan.isBridge() {
 			t.Error("the node with JoinWAN is a bridge")
@@ -158,9 +158,9 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 			gone = eu[1]
 		}
 		gone.SetState(replication.Draining)
-		testutil.Sleep(2 * time.Second) // the drain time, during which all members learn of the new state
+		synctest.Sleep(2 * time.Second) // the drain time, during which all members learn of the new state
 		_ = gone.Stop(t.Context())
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		left := slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == gone.Node })
 		awaitBridges(t, left, us)
 	})
@@ -181,7 +181,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		_ = regions[1][0].Close()
 		us := regions[1][1:]
 		for range 2 * splitAfter / time.Second {
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if got := strays(slices.Concat(regions[0], us)); len(got) > 0 {
 				t.Fatalf("got strays %v after a node died, want none", got)
 			}
@@ -189,11 +189,11 @@ func TestSplitRegionIsReported(t *testing.T) {
 
 		twin := startIn(t, network, "eu", 3, 1)
 		self, _ := twin.members.all()
-		testutil.Sleep(splitAfter - time.Second)
+		synctest.Sleep(splitAfter - time.Second)
 		if got := strays(regions[0]); len(got) > 0 {
 			t.Errorf("got strays %v before splitAfter, want none", got)
 		}
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		for _, n := range regions[0] {
 			if got := n.Status().Strays; !slices.Equal(got, []string{self.Name}) {
 				t.Errorf("%v", got)
@@ -207,7 +207,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		}
 		twin.SetState(replication.Draining)
 		_ = twin.Stop(t.Context())
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		if got := strays(regions[0]); len(got) > 0 {
 			t.Errorf("got strays %v after the duplicate left, want none", got)
 		}
@@ -232,7 +232,7 @@ func TestBridges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us", "ap")
-		testutil.Sleep(2 * forgetAfter) // until the other nodes know the current bridges and have forgotten former ones
+		synctest.Sleep(2 * forgetAfter) // until the other nodes know the current bridges and have forgotten former ones
 		for _, region := range regions {
 			for _, n := range region {
 				// A remote bridge owns no slots in this region, and counts as a holder only if a write asks for a
@@ -264,7 +264,7 @@ func TestBridges(t *testing.T) {
 		}
 		id := cartID(1)
 		regions[0][0].put(id, "here")
-		testutil.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		for i, region := range regions {
 			for _, n := range region {
 				if n.words.all(id) == nil {
@@ -296,7 +296,7 @@ func TestBridgeIsReplaced(t *testing.T) {
 				t.Error("the other region is unreachable")
 			}
 		}
-		testutil.Sleep(2 * forgetAfter)
+		synctest.Sleep(2 * forgetAfter)
 		for _, n := range us {
 			if b := n.Status().Core.Regions[0].Bridges; len(b) != 2 {
 				t.Errorf("%+v", b)
@@ -314,7 +314,7 @@ func TestJoinersAsBridges(t *testing.T) {
 		regions := startRegions(t, network, "eu", "us")
 		newcomer := startIn(t, network, "eu", 1, 4)
 		for range 100 {
-			testutil.Sleep(50 * time.Millisecond)
+			synctest.Sleep(50 * time.Millisecond)
 			if newcomer.wan.isBridge() {
 				t.Fatal("a newcomer is a bridge")
 			}
@@ -325,7 +325,7 @@ func TestJoinersAsBridges(t *testing.T) {
 
 		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // their seed does not exist
 		awaitBridges(t, append(regions, mars)...)
-		testutil.Sleep(100 * time.Millisecond) // the first advert follows a tick after the link
+		synctest.Sleep(100 * time.Millisecond) // the first advert follows a tick after the link
 		for _, n := range mars {
 			if s := n.Status(); s.Self.State != replication.Joining || !s.Core.Regions[0].Reachable {
 				t.Errorf("%+v", s.Core.Regions)
@@ -343,7 +343,7 @@ func TestBridgeResigns(t *testing.T) {
 		leaving := bridges(eu)[0]
 		leaving.SetState(replication.Draining)
 		for range 200 {
-			testutil.Sleep(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			for _, n := range bridges(us) {
 				if !n.Status().Core.Regions[0].Reachable {
 					t.Fatal("the region was unreachable during the handover")
@@ -358,7 +358,7 @@ func TestBridgeResigns(t *testing.T) {
 			t.Errorf("the former bridge still has links to %x", got)
 		}
 		leaving.SetState(replication.Active)
-		testutil.Sleep(2 * resignAfter)
+		synctest.Sleep(2 * resignAfter)
 		awaitBridges(t, eu, us)
 	})
 }
@@ -372,7 +372,7 @@ func TestRegionsThatWereSplit(t *testing.T) {
 		regions := startRegions(t, network, "eu", "us")
 		hosts := [][]string{{"10.0.1.1", "10.0.1.2", "10.0.1.3"}, {"10.0.2.1", "10.0.2.2", "10.0.2.3"}}
 		network.cut(hosts[0], hosts[1])
-		testutil.Sleep(deadAfter + time.Second)
+		synctest.Sleep(deadAfter + time.Second)
 		reachable := func(n testNode) bool {
 			return slices.ContainsFunc(n.Status().Core.Regions, func(r replication.RegionStatus) bool { return r.Reachable })
 		}
@@ -386,7 +386,7 @@ func TestRegionsThatWereSplit(t *testing.T) {
 				}
 			}
 		}
-		testutil.Sleep(longPartition)
+		synctest.Sleep(longPartition)
 		network.heal(hosts[0], hosts[1])
 		awaitBridges(t, regions...)
 	})
@@ -412,7 +412,7 @@ func TestForeignNodesDoNotJoinWAN(t *testing.T) {
 		home := start(t, Options{
 			Network: network.host("10.0.1.9"), Member: replication.Member{Region: "eu", State: replication.Active}, Join: []string{"10.0.1.1:7946"},
 		})
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		for _, n := range strangers {
 			if s := n.Status(); len(s.WAN) > 0 || len(s.Connections) > 0 || !s.Self.Bridge {
 				t.Errorf("%+v", s)
@@ -439,7 +439,7 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			testutil.Sleep(20 * time.Second)
+			synctest.Sleep(20 * time.Second)
 			awaitBridges(t, regions...)
 		}
 		for _, n := range all {
@@ -465,7 +465,7 @@ func TestWireIsMinimalUntilPeersAreKnown(t *testing.T) {
 		eu.SetState(replication.Active)
 		expect(t, "before it knows other regions", eu.Wire(), replication.MinWire)
 		us := startIn(t, network, "us", 2, 1)
-		testutil.Sleep(convergeTime)
+		synctest.Sleep(convergeTime)
 		expect(t, "after it knows other regions", eu.Wire(), replication.MaxWire)
 		expect(t, "while it joins", us.Wire(), replication.MinWire)
 	})

@@ -15,8 +15,6 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // attempt records one request that the server received.
@@ -443,7 +441,7 @@ func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		if of.Err() != nil {
 			t.Error("the idle stream was canceled")
 		}

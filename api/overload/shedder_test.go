@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-
-	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,7 +43,7 @@ func (c *crowd) send(n int, p Priority) {
 }
 
 func (c *crowd) sample(delay time.Duration, ahead int64) {
-	testutil.Sleep(delay + busyInterval)
+	synctest.Sleep(delay + busyInterval)
 	c.observe(sample{at: time.Now(), delay: delay, ahead: ahead})
 	synctest.Wait()
 }
@@ -116,14 +114,14 @@ func TestWaitingIsBounded(t *testing.T) {
 			t.Errorf("%d requests were refused at once, want 1", got)
 		}
 
-		testutil.Sleep(MaxDelay) // without a probe, so this is a pause
+		synctest.Sleep(MaxDelay) // without a probe, so this is a pause
 		c.congest()
 		batch := c.admitted.Load()
 		if got := c.refused.Load(); got != 1 || batch > minQueue {
 			t.Errorf("after a pause, %d requests were refused and %d admitted, want 1 and one batch", got, batch)
 		}
 
-		testutil.Sleep(MaxDelay)
+		synctest.Sleep(MaxDelay)
 		c.congest()
 		if got := c.refused.Load(); got != maxWaiting+1-batch {
 			t.Errorf("%d requests were refused after another %v, want all but the first %d", got, MaxDelay, batch)

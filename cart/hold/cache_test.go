@@ -10,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // cached is a running cache with its ledger, which counts the sales of SHOE.
@@ -60,21 +58,21 @@ func fresh(sold int64) Reading { return Reading{Usage: Usage{Sold: sold}, Fresh:
 
 func TestCrowdCostsOneReadASecond(t *testing.T) {
 	withCache(t, 10*time.Millisecond, func(c *cached) {
-		testutil.Sleep(time.Hour + refreshEvery/2)
+		synctest.Sleep(time.Hour + refreshEvery/2)
 		if reads := c.reads.Load(); reads != 0 {
 			c.t.Errorf("got %d reads without limited products", reads)
 		}
 		c.sold.Store(7)
 		for range 10_000 {
 			c.want("in the crowd", fresh(7))
-			testutil.Sleep(time.Millisecond)
+			synctest.Sleep(time.Millisecond)
 		}
 		if reads := c.reads.Load(); reads != 11 {
 			c.t.Errorf("got %d reads in 10 s, want the first and one a second", reads)
 		}
-		testutil.Sleep(watchFor)
+		synctest.Sleep(watchFor)
 		c.reads.Store(0)
-		testutil.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		if reads := c.reads.Load(); reads != 3600 {
 			c.t.Errorf("got %d reads in an hour without demand, want one a second", reads)
 		}
@@ -87,13 +85,13 @@ func TestSlowOrFailingLedger(t *testing.T) {
 	withCache(t, 900*time.Millisecond, func(c *cached) {
 		c.want("at first", Reading{})
 		c.sold.Store(2)
-		testutil.Sleep(maxAge)
+		synctest.Sleep(maxAge)
 		c.want("after a sale elsewhere", fresh(2))
 		c.down.Store(true)
-		testutil.Sleep(maxAge)
+		synctest.Sleep(maxAge)
 		c.want("during an outage", Reading{Usage: Usage{Sold: 2}})
 		c.down.Store(false)
-		testutil.Sleep(maxAge)
+		synctest.Sleep(maxAge)
 		c.want("after it", fresh(2))
 	})
 }
@@ -104,12 +102,12 @@ func TestOwnSalesCountAtOnceAndOnce(t *testing.T) {
 		c.want("at first", fresh(0))
 		for i := range time.Duration(500) {
 			record := c.BeginSale([]Hold{{Key: "sku:SHOE", Quantity: 2}, {Key: "SHOE", Quantity: 1}})
-			testutil.Sleep(i % 3 * 17 * time.Millisecond)
+			synctest.Sleep(i % 3 * 17 * time.Millisecond)
 			sold := c.sold.Add(2)
-			testutil.Sleep(i % 7 * 19 * time.Millisecond)
+			synctest.Sleep(i % 7 * 19 * time.Millisecond)
 			record()
 			c.want("right after the sale", fresh(sold))
-			testutil.Sleep(31 * time.Millisecond)
+			synctest.Sleep(31 * time.Millisecond)
 			c.want("later", fresh(sold))
 		}
 	})
@@ -138,9 +136,9 @@ func TestDistantLedgerAfterAPause(t *testing.T) {
 			c.Read(c.t.Context(), []string{fmt.Sprint(i)})
 		}
 		c.want("at first", Reading{})
-		testutil.Sleep(2 * watchFor)
+		synctest.Sleep(2 * watchFor)
 		c.sold.Store(10)
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		if batch := c.batch.Load(); batch != maxIdle {
 			c.t.Errorf("got a read of %d idle SKUs, want %d", batch, maxIdle)
 		}
@@ -154,7 +152,7 @@ func TestDistantLedgerBeforeTheFirstShopper(t *testing.T) {
 		c := &cached{Cache: NewCache(listed), t: t, delay: 300 * time.Millisecond}
 		go c.Run(t.Context(), c.ProductUsages)
 		c.sold.Store(10)
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		c.want("after a sell-out elsewhere", fresh(10))
 	})
 }

@@ -18,7 +18,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -58,7 +57,7 @@ func TestBreaker(t *testing.T) {
 		if !b.open(generation, errors.New("away")) || b.open(generation, errors.New("away")) {
 			t.Error("want the first open to succeed and the second to be ignored")
 		}
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		last, longest := begin, minProbeDelay
 		for i, at := range probed() {
 			if pause := at.Sub(last); pause < longest/2 || pause > longest {
@@ -78,12 +77,12 @@ func TestBreaker(t *testing.T) {
 		}
 
 		answers(nil)
-		testutil.Sleep(maxProbeDelay)
+		synctest.Sleep(maxProbeDelay)
 		if b.open(generation, errors.New("away")) {
 			t.Error("a failure from before the outage reopened the breaker")
 		}
 		n := len(probed())
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if len(probed()) != n {
 			t.Error("the breaker probes while closed")
 		}
@@ -110,7 +109,7 @@ func TestBreakerOfStandby(t *testing.T) {
 		done := make(chan struct{})
 		go func() { defer close(done); b.run(ctx) }()
 		b.open(0, errNoWrites)
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if n := probes.Load(); n < 60 || n > 130 {
 			t.Errorf("%d probes in a minute", n)
 		}

@@ -191,7 +191,7 @@ func TestRejectedSpareIsRetriedRarely(t *testing.T) {
 		const period = 3 * spareRetryDelay
 		for range period / time.Second {
 			expectValue(t, s, "1", "SELECT 1")
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if _, conns := counter.Take(); conns < 3 || conns > 4 {
 			t.Errorf("%d connections in %v, want the first and one attempt a minute", conns, period)

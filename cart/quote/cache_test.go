@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 func TestCacheIsBounded(t *testing.T) {
@@ -29,7 +28,7 @@ func TestCacheIsBounded(t *testing.T) {
 		if len(c.entries) != 15 || c.queue.Len() != 15 || c.size != 15*sizeOf(&large) {
 			t.Errorf("got %d entries, %d queued, of %d bytes", len(c.entries), c.queue.Len(), c.size)
 		}
-		testutil.Sleep(cacheTime)
+		synctest.Sleep(cacheTime)
 		put(rules.ID{}, 0)
 		if len(c.entries) != 1 {
 			t.Errorf("%d entries are left, want 1", len(c.entries))

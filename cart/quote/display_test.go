@@ -14,7 +14,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -102,7 +101,7 @@ func TestQuoteReprices(t *testing.T) {
 		p.catalog.Products["A"] = shoptest.At(140)
 		p.shows("A=1@100 B=2@200", "550", "")
 		before := p.view.State().Lifetime
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.shows("A=1@140 B=2@200", "590 price_changed", "fetch A B")
 		p.asked("display A=1@100 B=2@200; display A=1@140 B=2@200")
 		if m := p.quote.Messages[0]; m.Line != p.view.Lines[0].ID || *m.Was != 100 || *m.Now != 140 || m.Severity != quote.Info {
@@ -125,7 +124,7 @@ func TestQuoteReprices(t *testing.T) {
 func TestQuoteUpdatesTitlesAndImages(t *testing.T) {
 	withPage(t, cart.Options{}, func(p *page) {
 		p.catalog.Products["A"] = rules.Listing{ForSale: true, UnitPrice: 100, Title: new("Mug"), ImageURL: new("https://shop.example/a")}
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200", "550", "fetch A B")
 		title, _ := p.view.Lines[0].Title()
 		if image, _ := p.view.Lines[0].ImageURL(); title != "Mug" || image != "https://shop.example/a" {
@@ -148,7 +147,7 @@ func TestStaleCacheDoesNotUndoANewerPrice(t *testing.T) {
 func TestWritesDuringALookupWin(t *testing.T) {
 	withPage(t, cart.Options{}, func(p *page) {
 		p.catalog.Products["A"], p.catalog.Products["B"] = shoptest.At(140), shoptest.At(240)
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.catalog.During = func(context.Context) error {
 			p.do(backEnd, priceOnly("A", 1))
 			p.do(p.access, rules.Remove{Line: rules.LineRef{SKU: "B"}})
@@ -168,7 +167,7 @@ func TestQuoteReportsLinesThatCannotBeSold(t *testing.T) {
 		p.catalog.Calls()
 		p.catalog.During = nil
 		p.catalog.Products = shoptest.Products{"B": {ForSale: true, UnitPrice: 200, Quantities: rules.QuantityRule{Max: new(int64(1))}}, "C": shoptest.At(300)}
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200 C=1@300 NEVER=1 GIFT=1@0", "null not_for_sale not_for_sale quantity_unavailable", "fetch A B C NEVER")
 		if m := p.quote.Messages[2]; m.Line != p.view.Lines[1].ID || m.Limit != rules.LimitMax || m.LimitValue != 1 {
 			p.Errorf("got %+v", m)
@@ -182,14 +181,14 @@ func TestQuoteWithoutTheShop(t *testing.T) {
 		p.shows("A=1@100 B=2@200", "null pricing_unavailable", "")
 
 		// A catalog that uses nearly all of its time leaves enough for the write.
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.catalog.Products["A"] = shoptest.At(140)
 		p.catalog.During = func(context.Context) error { time.Sleep(999 * time.Millisecond); return nil }
 		p.shows("A=1@140 B=2@200", "null price_changed pricing_unavailable", "fetch A B")
 
 		p.shop.During = nil
 		p.shows("A=1@140 B=2@200", "590", "") // the failure was not cached
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.catalog.During = shoptest.Hang
 		p.shows("A=1@140 B=2@200", "null pricing_unavailable", "fetch A B")
 		p.gate = shoptest.ErrDown
@@ -204,7 +203,7 @@ func TestDisplayQuotesAreCachedByVersion(t *testing.T) {
 		p.do(p.access, add("A", 1))
 		p.shows("A=2@100 B=2@200", "650", "")
 		p.asked("display A=1@100 B=2@200; display A=2@100 B=2@200")
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		p.shows("A=2@100 B=2@200", "650", "")
 		p.asked("display A=2@100 B=2@200")
 		if _, _, err := p.quotes.Quote(p.Context(), p.id, cart.Access{}, nil); !errors.Is(err, rules.ErrNotFound) {
@@ -216,7 +215,7 @@ func TestDisplayQuotesAreCachedByVersion(t *testing.T) {
 func TestKeepPrices(t *testing.T) {
 	withPage(t, cart.Options{KeepPrices: true}, func(p *page) {
 		clear(p.catalog.Products)
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200", "550", "")
 	})
 }
@@ -236,9 +235,9 @@ func TestKeptPriceRefreshesOnlyAKnownLimit(t *testing.T) {
 		p.catalog.Products["C"] = rules.Listing{ForSale: true, UnitPrice: 1, Quantities: rules.QuantityRule{SalesLimit: new(int64(0))}}
 		p.do(p.access, add("C", 1))
 		p.catalog.Calls()
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.shows("A=1@100 B=2@200 C=1@1", "551 sales_limit_exceeded", "fetch C")
-		testutil.Sleep(shoptest.TTL)
+		synctest.Sleep(shoptest.TTL)
 		p.catalog.During = shoptest.Down
 		p.shows("A=1@100 B=2@200 C=1@1", "551", "fetch C")
 	})

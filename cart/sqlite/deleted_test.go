@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 
 	"cartd/internal/base/fileutil"
-	"cartd/internal/testutil"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -30,7 +29,7 @@ func TestDeletedFileFailsTheStore(t *testing.T) {
 			var log strings.Builder
 			s := openWith(t, dir, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			must(t, os.Remove(filepath.Join(dir, name)))
-			testutil.Sleep(checkEvery)
+			synctest.Sleep(checkEvery)
 
 			err := s.Err()
 			if err == nil || !strings.Contains(err.Error(), name+" was deleted or replaced") {
@@ -79,7 +78,7 @@ func TestCopyInTheDirectorysPlaceFailsTheStore(t *testing.T) {
 			if !hasLockFile {
 				must(t, os.Remove(filepath.Join(dir, lockName)))
 			}
-			testutil.Sleep(checkEvery)
+			synctest.Sleep(checkEvery)
 
 			if err := s.Err(); !errors.Is(err, fileutil.ErrDeleted) {
 				t.Fatalf("got %v, want %v", err, fileutil.ErrDeleted)
@@ -99,7 +98,7 @@ func TestOtherInodesAloneOnlySpareTheJournal(t *testing.T) {
 		s, b, dir, old := movedStore(t)
 		lock, err := lockFile(filepath.Join(dir, lockName))
 		must(t, err)
-		testutil.Sleep(checkEvery)
+		synctest.Sleep(checkEvery)
 
 		must(t, s.Err(), s.Close(), lock.Close())
 		wantState(t, open(t, dir), b)
@@ -112,7 +111,7 @@ func TestFreeLockAloneIsFine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, t.TempDir())
 		must(t, syscall.Flock(int(s.lock.Fd()), syscall.LOCK_UN))
-		testutil.Sleep(checkEvery)
+		synctest.Sleep(checkEvery)
 		must(t, s.Err())
 	})
 }
@@ -139,12 +138,12 @@ func TestFilesThatKeepANameAreFine(t *testing.T) {
 			},
 			"a renamed directory": func() {
 				must(t, os.Rename(path("disk"), path("other")), os.Remove(path("data")))
-				testutil.Sleep(checkEvery)
+				synctest.Sleep(checkEvery)
 				must(t, os.Symlink(path("other"), path("data")))
 			},
 		} {
 			change()
-			testutil.Sleep(checkEvery)
+			synctest.Sleep(checkEvery)
 			if err := s.Err(); err != nil {
 				t.Fatalf("after %s: %v", what, err)
 			}

@@ -22,7 +22,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 var background = context.Background()
@@ -571,11 +570,11 @@ func TestPeriodicSnapshots(t *testing.T) {
 		s := openWith(t, dir, Options{SnapshotEvery: 10 * time.Second})
 		b := newBasket()
 		commit(t, s, b.add(t, "apples"))
-		testutil.Sleep(9 * time.Second)
+		synctest.Sleep(9 * time.Second)
 		if got := s.Stats(); got.JournalBatches != 1 || got.Pending != 1 || got.Snapshots != 0 {
 			t.Errorf("before: %+v", got)
 		}
-		testutil.Sleep(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		if got := s.Stats(); got.JournalBatches != 0 || got.Pending != 0 || got.Snapshots != 1 {
 			t.Errorf("after: %+v", got)
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"cartd/cart/quote"
-	"cartd/internal/testutil"
 )
 
 func TestLastingRefusalsAreReported(t *testing.T) {
@@ -34,7 +33,7 @@ func TestLastingRefusalsAreReported(t *testing.T) {
 
 				for range 60 {
 					_, _ = q.Quote(t.Context(), quote.Display, mugCart(t))
-					testutil.Sleep(time.Second)
+					synctest.Sleep(time.Second)
 				}
 
 				stats := q.Stats()

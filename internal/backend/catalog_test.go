@@ -59,10 +59,10 @@ func TestCacheExpires(t *testing.T) {
 		s := newShop(t, sell(t, time.Second))
 		c := s.catalog()
 		mustFetch(t, t.Context(), c, item("P"), item("GONE"))
-		testutil.Sleep(defaultTTL - time.Second - time.Millisecond) // the ttl includes the request's duration
+		synctest.Sleep(defaultTTL - time.Second - time.Millisecond) // the ttl includes the request's duration
 		wantCached(t, c, item("P"), cart.Fresh)
 		wantCached(t, c, item("GONE"), cart.Fresh)
-		testutil.Sleep(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		wantCached(t, c, item("P"), cart.Stale)
 		wantCached(t, c, item("GONE"), cart.Missing)
 
@@ -77,7 +77,7 @@ func TestCacheExpires(t *testing.T) {
 		if l, freshness := c.Cached("EUR", item("P")); l.ForSale || freshness != cart.Fresh {
 			t.Errorf("after its withdrawal: got %+v, %v", l, freshness)
 		}
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		wantCached(t, c, item("P"), cart.Missing)
 		if got := c.Stats(); got.Hits != 3 || got.Expired != 2 || got.Misses != 2 || got.Entries != 2 {
 			t.Errorf("got %+v", got)
@@ -93,7 +93,7 @@ func TestLateResponseFillsCache(t *testing.T) {
 		if _, err := c.Fetch(ctx, "EUR", []rules.Item{item("P")}); err == nil {
 			t.Error("Fetch outlived its context")
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantCached(t, c, item("P"), cart.Fresh)
 	})
 }
@@ -157,7 +157,7 @@ func TestRequestsHaveOneCurrency(t *testing.T) {
 				c.Refresh(currency, []rules.Item{it})
 			}
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got := c.Stats().Entries; got != 40 {
 			t.Errorf("got %d entries, want 40", got)
 		}
@@ -170,13 +170,13 @@ func TestMadeUpSKUsDoNotFloodTheShop(t *testing.T) {
 		c := s.catalog()
 		for _, it := range numbered("X", 2000) {
 			c.Refresh("EUR", []rules.Item{it})
-			testutil.Sleep(time.Second / 2000)
+			synctest.Sleep(time.Second / 2000)
 		}
 		limit := laneLimits[unknownLane]
 		if requests := s.count(); requests > int(limit.perSecond)+requestBurst {
 			t.Errorf("got %d requests in a second", requests)
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		wantCached(t, c, item("X1999"), cart.Fresh)
 	})
 }
@@ -241,14 +241,14 @@ func TestHungCatalogBoundsResources(t *testing.T) {
 			if pending > lanes*maxQueued/(2*len(long))+maxRequests*maxItems {
 				t.Errorf("%d pending lookups after %d s", pending, second)
 			}
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		callers.Wait()
 		if requests := s.count(); requests > 5*maxRequests { // each takes 2 s
 			t.Errorf("the shop got %d requests", requests)
 		}
 		s.use(sell(t, 0))
-		testutil.Sleep(3 * time.Second)
+		synctest.Sleep(3 * time.Second)
 		mustFetch(t, t.Context(), c, item("P"))
 		c.mu.Lock()
 		defer c.mu.Unlock()

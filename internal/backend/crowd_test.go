@@ -331,7 +331,7 @@ func TestBurstLosesNoQuote(t *testing.T) {
 			quotes := 28 + 20*seconds
 			for range quotes {
 				r.running.Go(func() { r.quote(quote.Display, browsing) })
-				testutil.Sleep(time.Duration(seconds) * time.Second / time.Duration(quotes))
+				synctest.Sleep(time.Duration(seconds) * time.Second / time.Duration(quotes))
 			}
 			r.running.Wait()
 			if lost := r.lost.Load(); lost > 0 {

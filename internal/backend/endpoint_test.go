@@ -19,7 +19,6 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // caller makes one call to an endpoint, and returns the endpoint's statistics afterward.
@@ -160,7 +159,7 @@ func TestFailuresAreLoggedSparingly(t *testing.T) {
 		call := connect(s.options())
 		for range 15 {
 			_, _ = call(t.Context())
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		s.use(respond(validForBoth))
 		_, _ = call(t.Context())

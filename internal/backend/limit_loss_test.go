@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 func TestLimitOfAnOmittedItem(t *testing.T) {
@@ -33,7 +32,7 @@ func TestLimitOfAnOmittedItem(t *testing.T) {
 			} {
 				shop.use(respond(`{"items":[` + step.items + `]}`))
 				fetched := catalog.StartLimits(t.Context(), "EUR", []rules.Item{item("SHOE")})()[0].Listing
-				testutil.Sleep(2 * defaultTTL)
+				synctest.Sleep(2 * defaultTTL)
 				expired, _ := catalog.Cached("EUR", item("SHOE"))
 				want := step.limit
 				if keep {

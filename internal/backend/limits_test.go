@@ -19,7 +19,6 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
-	"cartd/internal/testutil"
 )
 
 // sellLimited is like sell, with a sales limit for each product and a ttl of 0. It passes a request that names a donation
@@ -124,7 +123,7 @@ func TestUncachedLimitWaitsForTheCatalog(t *testing.T) {
 				shop.use(sellLimited(t, serverError))
 				wantHolds(t, quotes, item("P"), []rules.Item{item("FEE")}, 1)
 				shop.use(down)
-				testutil.Sleep(time.Hour)
+				synctest.Sleep(time.Hour)
 				if _, err := priceCheckout(t, quotes, nil, present, nil); !isUnavailable(err) {
 					t.Errorf("got %v from a node that knows other products", err)
 				}

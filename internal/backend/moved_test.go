@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 func TestRequestsFollowTheShopsName(t *testing.T) {
@@ -31,7 +29,7 @@ func TestRequestsFollowTheShopsName(t *testing.T) {
 		call()
 		named.Store(newServer)
 		for range 12 { // for two minutes, and too often for the connection to time out
-			testutil.Sleep(10 * time.Second)
+			synctest.Sleep(10 * time.Second)
 			call()
 		}
 		before := newServer.count()

@@ -105,10 +105,10 @@ func TestCallsToAShopThatAlwaysTimesOut(t *testing.T) {
 			})
 			for time.Since(r.began) < settling+period {
 				r.running.Go(func() { r.quote(quote.Display, browsing) })
-				testutil.Sleep(130 * ms)
+				synctest.Sleep(130 * ms)
 			}
 			r.running.Wait()
-			testutil.Sleep(2 * quote.DefaultTimeout) // the shop finishes its calls
+			synctest.Sleep(2 * quote.DefaultTimeout) // the shop finishes its calls
 
 			if got := gotDisplays.Load(); got != wantDisplays {
 				t.Errorf("with a concurrency of %d: got %d display quotes, want %d", concurrency, got, wantDisplays)
@@ -128,7 +128,7 @@ func TestWaitingQuoteIsSentWhenThePauseEnds(t *testing.T) {
 		display.pauseLocked(time.Now())
 		display.mu.Unlock()
 
-		testutil.Sleep(maxPause - 100*ms)
+		synctest.Sleep(maxPause - 100*ms)
 		if !r.quote(quote.Display, browsing) {
 			t.Error("the quote got no total")
 		}

@@ -12,7 +12,6 @@ import (
 	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // sellMatching is a catalog endpoint that lists a requested SKU, in the requested spelling, if limitOf returns a limit for
@@ -132,7 +131,7 @@ func TestCorrectedEndpointEndsTheSharedLimit(t *testing.T) {
 		wantKeys(t, quotes, "SHOE", "spelling:SHOE sku:shoe")
 
 		shop.use(sellMatching(exactly(map[string]int{"SHOE": 2})))
-		testutil.Sleep(2 * defaultTTL)
+		synctest.Sleep(2 * defaultTTL)
 		wantKeys(t, quotes, "SHOE", "sku:SHOE")
 	})
 }

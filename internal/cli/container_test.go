@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartd/internal/base/offheap"
-	"cartd/internal/testutil"
 )
 
 func TestFitIntoContainer(t *testing.T) {
@@ -86,7 +85,7 @@ func TestGoMemoryLimitFollowsTheContainer(t *testing.T) {
 		var idle offheap.Log
 		defer idle.Clear()
 		idle.Put(offheap.Key{1}, make([]byte, 1<<20))
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got := current(); got > empty-1<<20 {
 			t.Errorf("with 1 MiB outside the heap: got the limit %d, want at most %d", got, empty-1<<20)
 		}

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // provider is an http.RoundTripper that serves key fetches without a network.
@@ -74,21 +72,21 @@ func TestRemoteKeysAreRotated(t *testing.T) {
 		if n := p.fetches.Load(); n != 2 {
 			t.Errorf("got %d fetches, want 2", n)
 		}
-		testutil.Sleep(refetchEvery)
+		synctest.Sleep(refetchEvery)
 		expect(t, v, "after the rate limit", c.token(nil), true)
 		expect(t, v, "a key that stayed", first, true)
 
 		p.setHandler(sends(setOf(c.jwk())))
-		testutil.Sleep(time.Hour + time.Second)
+		synctest.Sleep(time.Hour + time.Second)
 		expect(t, v, "a key that was removed", first, false)
 
 		replaced := signer{c.id, c.alg, b.key}
 		p.setHandler(sends(setOf(replaced.jwk())))
-		testutil.Sleep(refetchEvery)
+		synctest.Sleep(refetchEvery)
 		expect(t, v, "a new key under the old key id", replaced.token(nil), true)
 
 		p.setHandler(sends(setOf()))
-		testutil.Sleep(time.Hour + time.Second)
+		synctest.Sleep(time.Hour + time.Second)
 		expectNoKeys(t, v, "an empty set", replaced.token(nil))
 	})
 }
@@ -135,10 +133,10 @@ func TestRemoteFailures(t *testing.T) {
 			v, p := following(t, fails)
 			expectNoKeys(t, v, name+", at the start", a.token(nil))
 			p.setHandler(sends(setOf(a.jwk())))
-			testutil.Sleep(fetchTimeout + keylessEvery)
+			synctest.Sleep(fetchTimeout + keylessEvery)
 			expect(t, v, name+", after recovery", a.token(nil), true)
 			p.setHandler(fails)
-			testutil.Sleep(fetchEvery + time.Minute)
+			synctest.Sleep(fetchEvery + time.Minute)
 			expect(t, v, name+", later", a.token(nil), true)
 			expectNoKeys(t, v, name+", with a new key", edSigner("new").token(nil))
 			if _, err := v.Keys(); err == nil || strings.Contains(err.Error(), "secret") {
@@ -169,14 +167,14 @@ func TestRotationDuringRateLimit(t *testing.T) {
 		synctest.Wait()
 		stray := edSigner("stray").token(map[string]any{"iat": time.Now().Unix()})
 		expect(t, v, "an unknown key", stray, false)
-		testutil.Sleep(refetchEvery / 2)
+		synctest.Sleep(refetchEvery / 2)
 		p.setHandler(sends(setOf(a.jwk(), b.jwk())))
 		fresh := b.token(map[string]any{"iat": time.Now().Unix()})
 		expectNoKeys(t, v, "a token that is newer than the last fetch", fresh)
 		if _, _, err := v.Verify(t.Context(), stray); !errors.Is(err, errUnknownKey) {
 			t.Errorf("an older token: got error %v, want errUnknownKey", err)
 		}
-		testutil.Sleep(refetchEvery / 2)
+		synctest.Sleep(refetchEvery / 2)
 		expect(t, v, "the retry", fresh, true)
 	})
 }

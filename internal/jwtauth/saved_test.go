@@ -12,8 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // machine runs one verifier after another with the same directory.
@@ -83,7 +81,7 @@ func TestSavedKeysBridgeAnOutage(t *testing.T) {
 		if bytes.Contains(m.content(), []byte("secret")) {
 			t.Error("the file contains the URL")
 		}
-		testutil.Sleep(3 * maxSavedAge) // each fetch renews the file, even if the keys are the same
+		synctest.Sleep(3 * maxSavedAge) // each fetch renews the file, even if the keys are the same
 		for range 2 {
 			m.restart(http.NotFound)
 			expect(t, m.verifier, "a saved key", a.token(nil), true)
@@ -94,7 +92,7 @@ func TestSavedKeysBridgeAnOutage(t *testing.T) {
 		expectNoKeys(t, m.verifier, "another key", b.token(nil))
 
 		m.provider.setHandler(publishes(b))
-		testutil.Sleep(keylessEvery)
+		synctest.Sleep(keylessEvery)
 		synctest.Wait()
 		expect(t, m.verifier, "a key that was withdrawn during the outage", a.token(nil), false)
 	})
@@ -107,7 +105,7 @@ func TestSavedKeysWaitForTheFirstFetch(t *testing.T) {
 		m := newMachine(t, a)
 		m.restart(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 		expectNoKeys(t, m.verifier, "during the fetch", a.token(nil))
-		testutil.Sleep(fetchTimeout)
+		synctest.Sleep(fetchTimeout)
 		expect(t, m.verifier, "after its timeout", a.token(nil), true)
 	})
 }
@@ -127,7 +125,7 @@ func TestSavedKeysThatAreNotUsed(t *testing.T) {
 			for range 2 {
 				m.restart(http.NotFound)
 				m.stop()
-				testutil.Sleep(maxSavedAge/2 + time.Second)
+				synctest.Sleep(maxSavedAge/2 + time.Second)
 			}
 		},
 		"a symbolic link": func(m *machine) {

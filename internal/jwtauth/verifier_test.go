@@ -18,8 +18,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/testutil"
-
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -127,9 +125,9 @@ func TestCachedTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		secret := []byte(strings.Repeat("s", minSecret))
 		v, token := verifierOf(must(SecretKey(secret))), must(Sign(secret, "login", "carts", "anna", time.Hour))
-		testutil.Sleep(time.Hour + leeway - time.Second)
+		synctest.Sleep(time.Hour + leeway - time.Second)
 		expect(t, v, "within the leeway", token, true)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		expect(t, v, "after the leeway", token, false)
 	})
 }

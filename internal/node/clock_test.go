@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/testutil"
 )
 
 // fakeDatabaseClock is a database clock that can run ahead or hang.
@@ -48,15 +47,15 @@ func TestDatabaseTime(t *testing.T) {
 		}
 		expect("at startup", 48*time.Hour, true)
 		db.ahead.Store(int64(time.Second))
-		testutil.Sleep(clockEvery)
+		synctest.Sleep(clockEvery)
 		expect("after the clock is corrected", time.Second, false)
 		db.hangs.Store(true)
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		expect("while the database hangs", time.Second, false)
-		testutil.Sleep(2 * time.Hour)
+		synctest.Sleep(2 * time.Hour)
 		expect("after a long hang", 0, false)
 		db.hangs.Store(false)
-		testutil.Sleep(clockEvery + clockTimeout)
+		synctest.Sleep(clockEvery + clockTimeout)
 		expect("after the database recovers", time.Second, false)
 		cancel()
 		<-done

@@ -8,7 +8,6 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/testutil"
 )
 
 func TestOnlyPaidOrdersCountAsLate(t *testing.T) {
@@ -29,9 +28,9 @@ func TestOnlyPaidOrdersCountAsLate(t *testing.T) {
 		}
 
 		shop.Buy(ledgertest.Fresh(""))
-		testutil.Sleep(9 * time.Minute)
+		synctest.Sleep(9 * time.Minute)
 		wantLate("after 9 minutes", true, 0)
-		testutil.Sleep(2 * time.Minute)
+		synctest.Sleep(2 * time.Minute)
 		wantLate("after 11 minutes", true, 1)
 		wantLate("with webhooks turned off", false, 0)
 

@@ -9,7 +9,6 @@ import (
 
 	"cartd/api/client"
 	"cartd/api/shop"
-	"cartd/internal/testutil"
 )
 
 func createPayment(s *Shop, cents int64, returnURL string) shop.PaymentResponse {
@@ -53,7 +52,7 @@ func TestBank(t *testing.T) {
 				case "status", "cancel", "refund":
 					got = s.pay(shop.PaymentRequest{Action: shop.Action(step), Reference: reference})
 				case "wait":
-					testutil.Sleep(LateDelay)
+					synctest.Sleep(LateDelay)
 				default:
 					visit(s, reference, step)
 				}

@@ -7,6 +7,7 @@ import (
 	"go/types"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // TestRepeatable looks for the calls that most often make a test fail by chance.
@@ -22,7 +23,7 @@ func TestUnrepeatableCallsAreFound(t *testing.T) {
 	for source, want := range map[string]int{
 		"synctest.Test(t, func(t *testing.T) { for { time.Sleep(1) } })":         1,
 		"synctest.Test(t, func(t *testing.T) { go func() { time.Sleep(1) }() })": 0,
-		"synctest.Test(t, func(t *testing.T) { testutil.Sleep(1) })":             0,
+		"synctest.Test(t, func(t *testing.T) { synctest.Sleep(1) })":             0,
 
 		"rapid.Check(t, f)":             1,
 		"seed := rand.Uint64()":         1,
@@ -47,7 +48,7 @@ func unrepeatableCalls(file *ast.File) map[token.Pos]string {
 		case name == "rapid.Check":
 			remedies[node.Pos()] = "property.Check"
 		case name == "time.Sleep" && onMainGoroutine(parents):
-			remedies[node.Pos()] = "testutil.Sleep"
+			remedies[node.Pos()] = "synctest.Sleep"
 		case name == "rand.Uint64" && takesSeed(parents[len(parents)-1]):
 			remedies[node.Pos()] = "testutil.Seed"
 		}

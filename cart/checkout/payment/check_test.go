@@ -4,12 +4,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
 	"cartd/cart/hold"
-	"cartd/internal/testutil"
 )
 
 // situation is a payment at the provider, and the state of its checkout after scheduled checks.
@@ -150,7 +150,7 @@ func TestLatePaymentIsRefunded(t *testing.T) {
 				w.atProvider(o, 1, payOnPage)
 				w.skip(checkout.MaxWatchInterval)
 				w.equal("refunded", w.provider.get(attemptID{o.id, 1}).refunded, true)
-				testutil.Sleep(checkout.MinWatchInterval)
+				synctest.Sleep(checkout.MinWatchInterval)
 				w.wantNoWatches()
 				w.equal("statistics", n.Stats(), payment.Stats{Refunded: 1})
 			})

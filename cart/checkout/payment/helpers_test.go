@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 // describe returns the outcome of a request with the attempt that its URL leads to or its message, or the reason of its error.
@@ -87,12 +87,12 @@ func (w *world) backEndPays(o order) {
 }
 
 // until waits until the given time after the world began.
-func (w *world) until(elapsed time.Duration) { testutil.Sleep(elapsed - time.Since(w.began)) }
+func (w *world) until(elapsed time.Duration) { synctest.Sleep(elapsed - time.Since(w.began)) }
 
 // skip moves all clocks ahead, and waits for the nodes' next poll.
 func (w *world) skip(d time.Duration) {
 	w.ahead.Add(int64(d))
-	testutil.Sleep(time.Second)
+	synctest.Sleep(time.Second)
 }
 
 // wantCalls compares the calls to the endpoint since the steps were last taken. Each has its time, action and attempt.

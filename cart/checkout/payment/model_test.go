@@ -111,7 +111,7 @@ func (m *model) run(t *testing.T) {
 	m.outageEnds = m.outage + pick(r, 0, 0, 40*time.Second)
 	m.routeBy(m.route)
 	for i := range modelNodes {
-		testutil.Sleep(testutil.Duration(r, time.Second))
+		synctest.Sleep(testutil.Duration(r, time.Second))
 		m.keepRunning(i)
 	}
 	for i := range modelCarts {
@@ -123,7 +123,7 @@ func (m *model) run(t *testing.T) {
 	m.actors.Wait()
 	for deadline := time.Now().Add(30 * time.Minute); time.Now().Before(deadline); {
 		m.provider.expireTransfers()
-		testutil.Sleep(3 * payment.CallTimeout) // a request that is still in flight may start a watch, or take money
+		synctest.Sleep(3 * payment.CallTimeout) // a request that is still in flight may start a watch, or take money
 		if m.watches().Live == 0 {
 			break
 		}

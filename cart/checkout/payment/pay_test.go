@@ -7,13 +7,13 @@ import (
 	"net/netip"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
 	"cartd/cart/hold"
-	"cartd/internal/testutil"
 )
 
 // TestCostOfAManagedPurchase in cart/checkout/postgres counts the round trips of these calls.
@@ -27,7 +27,7 @@ func TestCallsOfAPurchase(t *testing.T) {
 			n.pay(o, card, "action-required 1")
 			w.atProvider(o, 1, payOnPage)
 			n.settle(o, "completed")
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			w.wantLedgerCalls(want)
 			w.wantState(o, "completed: completed")
 		}
@@ -55,7 +55,7 @@ func TestInvoiceCompletesAtOnce(t *testing.T) {
 		n.pay(o, card, "completed")
 		n.settle(o, "completed")
 		n.nudge(o, "completed")
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		w.wantCalls("0s create 1")
 	})
 }
@@ -79,7 +79,7 @@ func TestCreateThatFails(t *testing.T) {
 				w.equal("result", []any{describe(r, err), r.Started}, []any{c.want, true})
 				w.wantState(o, "open: failed*")
 				w.equal("mugs", w.mugsTaken(), hold.Usage{})
-				testutil.Sleep(15 * time.Second)
+				synctest.Sleep(15 * time.Second)
 				w.wantCalls("0s create 1")
 				w.wantNoWatches()
 			})
@@ -126,7 +126,7 @@ func TestDoubleClick(t *testing.T) {
 		w.setRoute("create", trip{response: time.Second})
 		var first sync.WaitGroup
 		first.Go(func() { n.pay(o, card, "action-required 1") })
-		testutil.Sleep(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		other.pay(o, card, "processing")
 		first.Wait()
 		other.pay(o, card, "action-required 1")
@@ -140,7 +140,7 @@ func TestRequestsThatStartTheSameAttempt(t *testing.T) {
 		w.setRoute("Get", trip{response: 100 * time.Millisecond})
 		var first sync.WaitGroup
 		first.Go(func() { n.pay(o, card, "action-required 1") })
-		testutil.Sleep(50 * time.Millisecond)
+		synctest.Sleep(50 * time.Millisecond)
 		n.pay(o, card, "action-required 1")
 		first.Wait()
 		w.wantCalls("100ms create 1", "250ms status 1")
@@ -274,7 +274,7 @@ func TestCapOnAttempts(t *testing.T) {
 		w.setRoute("StartPayment", trip{request: 500 * time.Millisecond})
 		var racing sync.WaitGroup
 		racing.Go(func() { slow.pay(o, card, string(payment.TooManyAttempts)) })
-		testutil.Sleep(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		w.routeBy(prompt)
 		n.pay(o, refused, "unpaid Declined.")
 		racing.Wait()

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 )
 
 func TestOutcomesOfSettle(t *testing.T) {
@@ -109,7 +109,7 @@ func TestShoppersCallsAreASecondApart(t *testing.T) {
 		var flood sync.WaitGroup
 		for range 100 {
 			flood.Go(func() { n.settle(o, "action-required 1") })
-			testutil.Sleep(29 * time.Millisecond)
+			synctest.Sleep(29 * time.Millisecond)
 		}
 		flood.Wait()
 		n.pay(o, card, "action-required 1")

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"cartd/internal/testutil"
 )
 
 func TestFullDiskIsForgotten(t *testing.T) {
@@ -16,13 +14,13 @@ func TestFullDiskIsForgotten(t *testing.T) {
 		full := &pgconn.PgError{Code: diskFull}
 		w.noteFullDisk(full)
 
-		testutil.Sleep(diskFullFor - time.Second)
+		synctest.Sleep(diskFullFor - time.Second)
 		w.noteFullDisk(nil)
 		if w.diskErr() == nil {
 			t.Error("a write that still fitted has ended the report")
 		}
 
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if err := w.diskErr(); err != nil {
 			t.Errorf("got %v a minute after the last failure", err)
 		}

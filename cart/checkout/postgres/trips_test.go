@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -56,7 +55,7 @@ func TestRoundTripsAfterTheStart(t *testing.T) {
 			countTrips(t, url, func(t *testing.T, counter *pgtest.Counter) {
 				for holds := range tripsByHolds {
 					n := open(t, counter.URL, Options{Lag: time.Minute})
-					testutil.Sleep(2 * checkEvery)
+					synctest.Sleep(2 * checkEvery)
 					n.expectTripsOnTwoConnections("a first purchase", counter, holds)
 					n.expectTrips("a later purchase", counter, holds)
 				}
@@ -68,12 +67,12 @@ func TestRoundTripsAfterTheStart(t *testing.T) {
 func TestRoundTripsAfterAnIdleHour(t *testing.T) {
 	countTrips(t, startServer(t).URL, func(t *testing.T, counter *pgtest.Counter) {
 		n := open(t, counter.URL, Options{Lag: time.Minute})
-		testutil.Sleep(65 * time.Minute) // every connection has been replaced once
+		synctest.Sleep(65 * time.Minute) // every connection has been replaced once
 
 		// A connection that stayed silent could be closed by a proxy or by idle_session_timeout, and fail a sale.
 		const window = 3 * time.Second
 		counter.Take()
-		testutil.Sleep(window)
+		synctest.Sleep(window)
 		trips, conns := counter.Take()
 		n.Equal("idle round trips, and their connections", []int{trips, conns}, []int{int(window / checkEvery), 2})
 

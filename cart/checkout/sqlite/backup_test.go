@@ -11,7 +11,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/testutil"
 )
 
 // The file into which the ledger is backed up has the tables of an earlier backup, with one order.
@@ -47,11 +46,11 @@ func TestBackupOverAnEarlierLedger(t *testing.T) {
 				test.beforeOrder(s, live, earlier)
 				s.Buy(ledgertest.Fresh(""))
 				s.Check(errors.Join(os.WriteFile(file, nil, 0o600), Backup(t.Context(), earlierDir, file)))
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				test.afterOrder(s, live, earlier)
 
 				s.Check(errors.Join(earlier.Close(), live.Close()))
-				testutil.Sleep(test.age)
+				synctest.Sleep(test.age)
 				if err := Backup(t.Context(), liveDir, file); !errors.Is(err, test.want) {
 					t.Errorf("got %v, want %v", err, test.want)
 				}

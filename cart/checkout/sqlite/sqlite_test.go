@@ -15,7 +15,6 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -84,7 +83,7 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 			DELETE FROM cartd_ledger_searches WHERE through = 0`)
 		s.Erase("annabelle")
 		s.Equal("in the log before the scrub", inFiles("*-wal", "annabelle"), true)
-		testutil.Sleep(scrubEvery)
+		synctest.Sleep(scrubEvery)
 		s.Equal("in the log after the scrub", inFiles("*-wal", "annabelle"), false)
 		s.Erase("bartholomew")
 		s.Check(l.Close())

@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/testutil"
 )
 
 // The process's clock is ahead by a little less than the receiver tolerates.
@@ -28,7 +28,7 @@ func TestSenderUsesTheCorrectedClock(t *testing.T) {
 		w.now = corrected
 		w.start()
 
-		testutil.Sleep(ahead - time.Second)
+		synctest.Sleep(ahead - time.Second)
 		for _, e := range w.after(0) {
 			w.Equal("attempts before the event is due", e.Tries, 0)
 		}

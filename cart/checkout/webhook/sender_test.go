@@ -23,7 +23,6 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/testutil"
 )
 
 // world combines a ledger and a webhook receiver inside a synctest bubble. It serves as the receiver's net.Listener and
@@ -137,7 +136,7 @@ func (w *world) start() (s *Sender, stop func()) {
 
 // after advances time by d and returns the events that are still undelivered.
 func (w *world) after(d time.Duration) []sqlledger.Event {
-	testutil.Sleep(d)
+	synctest.Sleep(d)
 	events, err := w.ledger.Undelivered(w.Context())
 	w.Check(err)
 	return events
@@ -279,7 +278,7 @@ func TestBacklogLeavesRoomForTheShop(t *testing.T) {
 		}
 		w.start()
 		var waits []time.Duration // of the shop's pages
-		for began := time.Now(); time.Since(began) < backlog*cost/workers; testutil.Sleep(cost / 2) {
+		for began := time.Now(); time.Since(began) < backlog*cost/workers; synctest.Sleep(cost / 2) {
 			asked := time.Now()
 			busy <- struct{}{}
 			<-busy

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/checkout/ledgertest"
@@ -25,7 +26,7 @@ func (w *world) sell(random *rand.Rand, orders int) time.Duration {
 	for range orders {
 		sold := w.Buy(ledgertest.Fresh(""))
 		paidAt["checkout_completed_"+sold.Row.ID.String()] = time.Now()
-		testutil.Sleep(seconds(random.ExpFloat64() / 2))
+		synctest.Sleep(seconds(random.ExpFloat64() / 2))
 	}
 	for len(w.after(responseTimeout)) > 0 {
 		w.Log("orders are still undelivered")
@@ -72,7 +73,7 @@ func TestWaitingOrdersAreReported(t *testing.T) {
 			for range 100 {
 				w.Buy(ledgertest.Fresh(""))
 			}
-			testutil.Sleep(time.Hour) // the node is down, which is not the receiver's fault
+			synctest.Sleep(time.Hour) // the node is down, which is not the receiver's fault
 
 			s, _ := w.start()
 			w.Equal("undelivered", len(w.after(20*time.Second)), 0)

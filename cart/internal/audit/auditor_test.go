@@ -68,7 +68,7 @@ func TestIdleCost(t *testing.T) {
 		w.start(t, DefaultRate, 0).follower.Store(true)
 		n.wantLast(t, time.Minute, 1)
 		w.with(func() { w.statements = 0 })
-		testutil.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		w.with(func() { wantNear(t, "statements in an hour", w.statements, 360, 0) })
 	})
 }
@@ -125,7 +125,7 @@ func TestTwoCoordinatorsRunOnePass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(2000)
 		a := w.start(t, 10, 0)
-		testutil.Sleep(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		b := w.start(t, 10, 0)
 		a.wantLast(t, 250*time.Second, 1)
 		b.wantLast(t, 0, 1)
@@ -204,7 +204,7 @@ func TestRegionThatDoesNotRespondIsLeftOut(t *testing.T) {
 		if _, err := n.Start(t.Context(), 100); err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		w.with(func() { w.hung["ap"] = false })
 		if p := n.wantLast(t, time.Minute, 2); p.LeftOut != nil {
 			t.Errorf("one failed request left out %v", p.LeftOut)
@@ -311,7 +311,7 @@ func TestClocks(t *testing.T) {
 			for i := range 20 {
 				a.follower.Store(i%2 == 1)
 				b.follower.Store(i%2 == 0)
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 			}
 			b.wantLast(t, 0, 2)
 		},

@@ -18,7 +18,6 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 const day = 24 * time.Hour
@@ -194,7 +193,7 @@ func (n *node) stop() { n.o.Tasks.Stop() }
 
 // after returns the node's status after d.
 func (n *node) after(d time.Duration) Status {
-	testutil.Sleep(d)
+	synctest.Sleep(d)
 	return n.Status()
 }
 

@@ -14,7 +14,6 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -304,7 +303,7 @@ func TestBacklogOfAnOutageIsSavedByRank(t *testing.T) {
 		for _, n := range []byte{5, 1, 3, 2, 4, 0} {
 			c.Enqueue(&item{id: rules.ID{n}})
 		}
-		testutil.Sleep(backlogAge)
+		synctest.Sleep(backlogAge)
 		available.Store(true)
 		if err := c.Close(t.Context()); err != nil {
 			t.Fatal(err)

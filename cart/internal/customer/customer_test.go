@@ -19,7 +19,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -211,9 +210,9 @@ func TestOwnersRepairLateWritesInRankOrder(t *testing.T) {
 		id := s.logIn(guest)
 		s.writeLate(guest, 4)
 		s.Observe(guest, s.carts.get(guest))
-		testutil.Sleep(2 * repairStagger)
+		synctest.Sleep(2 * repairStagger)
 		s.wantUnits(id, 1)
-		testutil.Sleep(2 * repairDelay)
+		synctest.Sleep(2 * repairDelay)
 		s.wantUnits(id, 5)
 	})
 }
@@ -225,11 +224,11 @@ func TestReviewFindsLateWritesAndErasedTargets(t *testing.T) {
 		id := s.logIn(guest)
 		s.writeLate(guest, 4)
 		s.o.Tasks.Go(s.Review)
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		s.wantUnits(id, 5)
 
 		s.carts.put(id, &crdt.State{Erased: true})
-		testutil.Sleep(reviewEvery)
+		synctest.Sleep(reviewEvery)
 		if !s.carts.get(guest).Erased {
 			t.Error("the guest cart outlives its erased customer cart")
 		}
@@ -281,7 +280,7 @@ func TestSweep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newShop(t)
 			id := s.logIn(s.newGuest(1))
-			testutil.Sleep(test.age)
+			synctest.Sleep(test.age)
 			s.carts.rank, s.carts.behind = test.rank, test.behind
 			got, err := s.Sweep(t.Context(), time.Now(), 0, clock.Safeguard{
 				Delay: day,

@@ -8,7 +8,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/testutil"
 )
 
 func (s shop) erase() {
@@ -64,7 +63,7 @@ func TestStraysAreErased(t *testing.T) {
 			here.carts.put(stray, there.carts.get(stray))
 			find(here, stray)
 			find(here, returned)
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			if !here.carts.get(stray).Erased || !here.carts.get(guest).Erased {
 				t.Errorf("%s: the cart from the other region or its guest cart was not erased", name)
 			}

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // contents is what a backup of a fakeStore holds.
@@ -412,7 +412,7 @@ func (n *node) report(region string) (r report) {
 func (n *node) awaitCurrent(t *testing.T, region string) time.Duration {
 	t.Helper()
 	start := time.Now()
-	for testutil.Sleep(2 * pollInterval); !n.report(region).current; testutil.Sleep(pollInterval) {
+	for synctest.Sleep(2 * pollInterval); !n.report(region).current; synctest.Sleep(pollInterval) {
 		if time.Since(start) > 30*time.Minute {
 			t.Fatalf("not current with %s: %+v", region, n.Status())
 		}

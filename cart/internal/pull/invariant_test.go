@@ -98,7 +98,7 @@ func runFailures(t *testing.T, seed uint64) {
 		a := actions[choices[random.IntN(len(choices))]]
 		a.do()
 		history = append(history, a.name)
-		testutil.Sleep(time.Duration(random.Int64N(int64(5*time.Millisecond) << random.IntN(13)))) // often within a step
+		synctest.Sleep(time.Duration(random.Int64N(int64(5*time.Millisecond) << random.IntN(13)))) // often within a step
 		checkInvariant(t, local, us, history)
 	}
 
@@ -107,7 +107,7 @@ func runFailures(t *testing.T, seed uint64) {
 	for i, n := range nodes {
 		n.locked(func() { n.follower = i > 0 })
 	}
-	testutil.Sleep(maxRejectedDelay + time.Minute)
+	synctest.Sleep(maxRejectedDelay + time.Minute)
 	nodes[0].awaitCurrent(t, "us")
 	assertCovers(t, local, us)
 }

@@ -37,7 +37,7 @@ func withPair(t *testing.T, test func(t *testing.T, local *fakeStore, us *remote
 func settle(t *testing.T, n *node) {
 	t.Helper()
 	n.awaitCurrent(t, "us")
-	testutil.Sleep(eagerTime + roundInterval)
+	synctest.Sleep(eagerTime + roundInterval)
 }
 
 func TestFullPassFillsAnEmptyStore(t *testing.T) {
@@ -66,7 +66,7 @@ func TestFullPassResumesAtAnotherNode(t *testing.T) {
 		us.rate = 20_000
 		first := start()
 		for first.report("us").slots < slots.Count/2 {
-			testutil.Sleep(pollInterval)
+			synctest.Sleep(pollInterval)
 		}
 		if s := first.Status()[0]; !s.FullPass || s.Current || s.PassSlots < slots.Count/2 {
 			t.Errorf("status is %+v", s)
@@ -76,7 +76,7 @@ func TestFullPassResumesAtAnotherNode(t *testing.T) {
 
 		us.locked(func() { us.unreachable, us.losses, us.bytes = true, 7, 0 })
 		second := start()
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if got, want := second.report("us"), (report{7, reached, false}); got != want || reached == slots.Count {
 			t.Errorf("reported %+v while the region is unreachable, want %+v", got, want)
 		}
@@ -96,13 +96,13 @@ func TestIdleCost(t *testing.T) {
 		n := start()
 		settle(t, n)
 		us.edit(0, 1)
-		testutil.Sleep(idleAfter + 2*roundInterval)
+		synctest.Sleep(idleAfter + 2*roundInterval)
 		cost := func() (here, there, swaps int) {
 			local.locked(func() { local.statements, local.swaps = 0, 0 })
 			us.locked(func() { us.statements = 0 })
 			for range 10 {
 				us.locked(func() { us.numbers++ }) // other transactions move the end of the log
-				testutil.Sleep(roundInterval)
+				synctest.Sleep(roundInterval)
 			}
 			local.locked(func() { here, swaps = local.statements, local.swaps })
 			us.locked(func() { there = us.statements })
@@ -112,7 +112,7 @@ func TestIdleCost(t *testing.T) {
 			t.Errorf("ten idle rounds took %d local statements, %d remote ones and %d swaps", here, there, swaps)
 		}
 		n.locked(func() { n.follower = true })
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		if here, there, _ := cost(); here+there > 0 || len(n.Status()) > 0 {
 			t.Errorf("a node that does not coordinate ran %d statements, with status %+v", here+there, n.Status())
 		}
@@ -131,7 +131,7 @@ func TestSteadyTrafficTransfersNoStates(t *testing.T) {
 				time.AfterFunc(5*time.Second, func() { local.put(cartID(cart), state) })
 			}
 			local.edit(second/2, 2) // this store is ahead for some carts
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if states := us.sent(); states > 0 {
 			t.Errorf("%d states were sent", states)
@@ -139,7 +139,7 @@ func TestSteadyTrafficTransfersNoStates(t *testing.T) {
 		if string(local.progress().position) == string(before) {
 			t.Error("the bookmark has not advanced")
 		}
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 	})
 }
 
@@ -152,7 +152,7 @@ func TestUnnoticedLossIsRepaired(t *testing.T) {
 				t.Fatal("a quiet cart was not pulled within two rounds")
 			}
 			us.edit(1, 1)
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		if !covers(local.get(cartID(1)), busy) {
 			t.Error("a cart that keeps changing was never pulled")
@@ -164,10 +164,10 @@ func TestBusyRegionIsReadMoreOften(t *testing.T) {
 	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 		settle(t, start())
 		us.edit(0, 1)
-		testutil.Sleep(roundInterval)
+		synctest.Sleep(roundInterval)
 		for i := range 10 {
 			us.edit(1+i, 1)
-			testutil.Sleep(busyInterval + settleTime + time.Second)
+			synctest.Sleep(busyInterval + settleTime + time.Second)
 			assertCovers(t, local, us)
 		}
 	})
@@ -180,7 +180,7 @@ func TestBookmarkDoesNotPassAPostponedCart(t *testing.T) {
 		us.edit(0, 1)
 		standby := us.backup()
 		for range 30 {
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			us.edit(0, 1)
 		}
 		first.stop()
@@ -196,7 +196,7 @@ func TestLossIsRepairedAtOnce(t *testing.T) {
 		settle(t, n)
 		us.fill(500, 0)
 		us.locked(func() { us.losses, us.unreachable = 1, true })
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if got := n.report("us"); got != (report{1, slots.Count, false}) || !errors.Is(n.Status()[0].Err, ErrUnreachable) {
 			t.Errorf("reported %+v and %+v during a partition", got, n.Status())
 		}
@@ -206,9 +206,9 @@ func TestLossIsRepairedAtOnce(t *testing.T) {
 		}
 		assertCovers(t, local, us)
 
-		testutil.Sleep(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		us.edit(0, 1) // a lost change that is saved late
-		testutil.Sleep(eagerInterval + 200*time.Millisecond)
+		synctest.Sleep(eagerInterval + 200*time.Millisecond)
 		assertCovers(t, local, us)
 		if n.logged(passStarted) != 1 {
 			t.Errorf("log:\n%s", &n.log)
@@ -224,7 +224,7 @@ func TestGapStartsAnotherFullPass(t *testing.T) {
 		us.trim()
 		us.locked(func() { us.rate = 20_000 })
 		for n.logged(passStarted) < 2 {
-			testutil.Sleep(pollInterval)
+			synctest.Sleep(pollInterval)
 		}
 		if got := n.report("us"); got != (report{0, slots.Count, false}) {
 			t.Errorf("reported %+v during the second pass", got)
@@ -241,9 +241,9 @@ func TestIndexModeDeletesTheBookmark(t *testing.T) {
 			settle(t, n)
 			local.locked(func() { local.down = outage })
 			n.locked(func() { n.indexesOnly = true })
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			us.locked(func() { us.statements, us.carts[cartID(0)] = 0, edited(nil, 1, 0) }) // as an earlier release writes
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			if deleted := local.backup().bookmarks[bookmarkName("us")] == nil; deleted == outage || len(n.Status()) > 0 {
 				t.Errorf("outage %t: deleted is %t, and the status is %+v", outage, deleted, n.Status())
 			}
@@ -253,7 +253,7 @@ func TestIndexModeDeletesTheBookmark(t *testing.T) {
 				}
 			})
 			n.locked(func() { n.indexesOnly = false })
-			testutil.Sleep(time.Second)
+			synctest.Sleep(time.Second)
 			local.locked(func() { local.down = false })
 			n.awaitCurrent(t, "us")
 			assertCovers(t, local, us)
@@ -301,7 +301,7 @@ func TestUnusableCartsDoNotBlockTheOthers(t *testing.T) {
 		}
 
 		local.locked(func() { clear(local.rejected) })
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		if local.get(cartID(rejected)) == nil || n.Status()[0].Rejected > 0 {
 			t.Errorf("the rejected cart was not retried: %+v", n.Status())
 		}
@@ -317,7 +317,7 @@ func TestOutageBlocksTheBookmarkAndIsLoggedOnce(t *testing.T) {
 			s.locked(func() { s.down = true })
 			us.edit(0, 1)
 			us.locked(func() { us.losses++ })
-			testutil.Sleep(5 * time.Minute)
+			synctest.Sleep(5 * time.Minute)
 			if n.report("us").current || n.Status()[0].Err == nil || n.logged("cannot pull") != 1 {
 				t.Errorf("%s outage: status is %+v, log:\n%s", side, n.Status(), &n.log)
 			}
@@ -345,11 +345,11 @@ func TestCatchUpIsNoFailure(t *testing.T) {
 				us.losses++
 				us.rate = 10_000
 			})
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 
 			us.locked(func() { setOutage(us, false) })
 			for began := time.Now(); n.Status()[0].Carts == 0 && time.Since(began) < time.Minute; {
-				testutil.Sleep(100 * time.Millisecond)
+				synctest.Sleep(100 * time.Millisecond)
 			}
 			if s := n.Status()[0]; s.Err != nil || s.Current || s.Carts == 0 {
 				t.Errorf("%s: status is %+v, want a catch-up in progress", name, s)
@@ -426,7 +426,7 @@ func TestTwoRegionsSendEachCartOnce(t *testing.T) {
 				us.unreachable = true // give ap a lead
 				n := startNode(t, local, map[string]*remote{"us": us, "ap": ap})
 				for ap.sent() == 0 {
-					testutil.Sleep(10 * time.Millisecond)
+					synctest.Sleep(10 * time.Millisecond)
 				}
 				us.locked(func() { us.unreachable = false })
 				if took := n.awaitCurrent(t, "us"); took > c.within {
@@ -504,14 +504,14 @@ func TestRollbackThatKeepsTheBookmark(t *testing.T) {
 		withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 			settle(t, start())
 			backup := local.backup()
-			for us.edit(0, 1); local.get(cartID(0)) == nil; testutil.Sleep(time.Second) {
+			for us.edit(0, 1); local.get(cartID(0)) == nil; synctest.Sleep(time.Second) {
 				us.edit(1, 1)
 			}
 			if string(local.progress().encode()) != string(backup.bookmarks[bookmarkName("us")]) {
 				t.Fatal("the bookmark has moved")
 			}
 			rollBack(local, backup)
-			testutil.Sleep(3 * roundInterval)
+			synctest.Sleep(3 * roundInterval)
 			assertCovers(t, local, us)
 		})
 	}
@@ -526,7 +526,7 @@ func TestRollbackWithinAPage(t *testing.T) {
 			var backup contents
 			for next := local.backup(); len(next.carts) == 0; next = local.backup() { // until the first lane has saved
 				backup = next
-				testutil.Sleep(pollInterval)
+				synctest.Sleep(pollInterval)
 			}
 			rollBack(local, backup)
 			n.awaitCurrent(t, "us")

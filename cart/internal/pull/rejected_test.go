@@ -3,6 +3,7 @@ package pull
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
@@ -38,14 +39,14 @@ func TestRejectedCartsSurviveARestartAndATrimmedLog(t *testing.T) {
 			}
 			local.reject(ids...)
 			us.fill(carts, 0)
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			assertRejected(t, n, carts)
 
 			n.stop()
 			us.trim()
 			local.reject()
 			n = start()
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			assertCovers(t, local, us)
 			assertRejected(t, n, 0)
 			if n.logged(passStarted) > 0 {
@@ -63,11 +64,11 @@ func TestPullGoesOnWhileACartIsRejected(t *testing.T) {
 		local.reject(cartID(stuck)) // the first full pass meets it
 		n := start()
 		settle(t, n)
-		testutil.Sleep(time.Hour)
+		synctest.Sleep(time.Hour)
 		before := us.sent()
 		for range hours {
 			us.edit(healthy, 2)
-			testutil.Sleep(time.Hour)
+			synctest.Sleep(time.Hour)
 			us.trim()
 		}
 		assertRejected(t, n, 1)
@@ -81,10 +82,10 @@ func TestPullGoesOnWhileACartIsRejected(t *testing.T) {
 		// A new rejection does not wait for the long delay of the old one.
 		local.reject(cartID(stuck), cartID(locked))
 		us.edit(locked, 2)
-		testutil.Sleep(2 * roundInterval)
+		synctest.Sleep(2 * roundInterval)
 		assertRejected(t, n, 2)
 		local.reject()
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		assertCovers(t, local, us)
 		assertRejected(t, n, 0)
 	})
@@ -106,16 +107,16 @@ func TestRejectionDuringARetryIsKept(t *testing.T) {
 		local.reject()
 		us.locked(func() { us.roundTrip = time.Second })
 		n = start()
-		testutil.Sleep(30 * time.Second)
+		synctest.Sleep(30 * time.Second)
 		if local.get(ids[0]) == nil || local.get(ids[len(ids)-1]) != nil {
 			t.Fatal("the retry is not under way")
 		}
 		local.reject(ids[0])
 		us.put(ids[0], edited(us.get(ids[0]), 2, 0))
-		testutil.Sleep(20 * time.Minute)
+		synctest.Sleep(20 * time.Minute)
 		assertRejected(t, n, 1)
 		local.reject()
-		testutil.Sleep(maxRejectedDelay + time.Minute)
+		synctest.Sleep(maxRejectedDelay + time.Minute)
 		assertCovers(t, local, us)
 	})
 }

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 const (
@@ -86,7 +84,7 @@ func keepBusy(t *testing.T, client *http.Client, d time.Duration, inFlight *sync
 				t.Errorf("got the body %q: %v", body, err)
 			}
 		})
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 	}
 }
 

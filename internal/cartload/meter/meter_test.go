@@ -9,7 +9,6 @@ import (
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/progress"
 	"cartd/internal/cartload/result"
-	"cartd/internal/testutil"
 )
 
 func TestMeter(t *testing.T) {
@@ -18,7 +17,7 @@ func TestMeter(t *testing.T) {
 		stop := m.start()
 		var lines bytes.Buffer
 		stopProgress := progress.Show(m, &lines)
-		testutil.Sleep(11 * time.Second)
+		synctest.Sleep(11 * time.Second)
 		stopProgress()
 		stop()
 		want := "5 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n10 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n"

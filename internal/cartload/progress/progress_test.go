@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // quarter is a job that is always one quarter done.
@@ -21,7 +19,7 @@ func TestProgressWithoutTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		stop := Show(quarter{}, &out)
-		testutil.Sleep(11 * time.Second)
+		synctest.Sleep(11 * time.Second)
 		stop()
 		if got, want := out.String(), "500 of 2,000 carts\n500 of 2,000 carts\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -22,7 +22,6 @@ import (
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"
-	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -472,11 +471,11 @@ func TestFollowsReadiness(t *testing.T) {
 		adds(2)
 		expect("one is ready", "b", "b")
 		b.set("a")
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		adds(2)
 		expect("the other is ready", "a", "a")
 		b.set()
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		time.AfterFunc(10*time.Second, func() { b.set("b") })
 		began := time.Now()
 		adds(1)
@@ -490,7 +489,7 @@ func TestFollowsReadiness(t *testing.T) {
 		}
 		expect("the requested target was not ready", "a")
 		b.set()
-		testutil.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 		adds(1)
 		if waited := time.Since(began); waited < time.Minute {
 			t.Errorf("with none ready it gave up after %v", waited)

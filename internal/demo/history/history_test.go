@@ -16,7 +16,6 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/cart/rules"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/property"
 )
 
@@ -26,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		pass := func() { testutil.Sleep(10 * time.Millisecond) }
+		pass := func() { synctest.Sleep(10 * time.Millisecond) }
 		w.play("eu-1 create")
 		pass()
 		w.play("eu-1 add 2 key=k; eu-1 add B 1")

@@ -45,7 +45,7 @@ func TestLong(t *testing.T) {
 		if err := l.Change(Change{Rate: &rate, Reads: &reads}); err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(testutil.Size(36*time.Second, time.Minute))
+		synctest.Sleep(testutil.Size(36*time.Second, time.Minute))
 		s := l.State()
 		if s.Acknowledged != s.Found || s.Acknowledged < 9000 || s.Errors > 0 || s.Carts < shoppers-10 {
 			t.Errorf("%+v", s)
@@ -66,7 +66,7 @@ func TestLong(t *testing.T) {
 
 func TestChange(t *testing.T) {
 	run(t, func(t *testing.T, _ *world, l *Load) {
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		none, all, many := 0.0, 1.0, 300.0
 		for _, c := range []struct {
 			change      Change
@@ -75,13 +75,13 @@ func TestChange(t *testing.T) {
 			if err := l.Change(c.change); err != nil {
 				t.Fatal(err)
 			}
-			testutil.Sleep(10 * time.Second)
+			synctest.Sleep(10 * time.Second)
 			if s := l.State(); s.RequestsPerSecond < c.least || s.RequestsPerSecond > c.most {
 				t.Errorf("%+v", s)
 			}
 		}
 		before := l.State()
-		testutil.Sleep(testutil.Size(compareEvery+time.Second, 20*time.Second))
+		synctest.Sleep(testutil.Size(compareEvery+time.Second, 20*time.Second))
 		if s := l.State(); s.Acknowledged > before.Acknowledged+100 {
 			t.Errorf("acknowledged units rose to %d from %d although shoppers only read", s.Acknowledged, before.Acknowledged)
 		}
@@ -100,9 +100,9 @@ func TestChange(t *testing.T) {
 func TestLost(t *testing.T) {
 	testutil.SkipUnderRace(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		w.change(func() { w.LoseNext = true })
-		testutil.Sleep(40 * time.Second)
+		synctest.Sleep(40 * time.Second)
 		if s := l.State(); s.Found >= s.Acknowledged || s.Found < s.Acknowledged-3 {
 			t.Errorf("%+v", s)
 		}
@@ -118,7 +118,7 @@ func TestErased(t *testing.T) {
 		if err := l.Change(Change{Rate: &rate, Reads: &reads}); err != nil {
 			t.Fatal(err)
 		}
-		testutil.Sleep(testutil.Size(25*time.Second, 40*time.Second))
+		synctest.Sleep(testutil.Size(25*time.Second, 40*time.Second))
 		if s := l.State(); s.Acknowledged != s.Found {
 			t.Errorf("%+v", s)
 		}
@@ -135,7 +135,7 @@ func TestCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "eu", "us")
 		l := w.start(50)
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if v := l.Audit(ctx); v.Acknowledged != v.Found || v.Unseen == 0 {
@@ -147,9 +147,9 @@ func TestCutShort(t *testing.T) {
 func TestDoubledAdd(t *testing.T) {
 	testutil.SkipUnderRace(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		w.change(func() { w.DoubleNext = true })
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		if s := l.State(); s.Found <= s.Acknowledged || s.Found > s.Acknowledged+3 {
 			t.Errorf("%+v", s)
 		}
@@ -163,7 +163,7 @@ func TestSevered(t *testing.T) {
 		for _, region := range testutil.UnderRace([]string{"us"}, []string{"us", "eu"}) {
 			w.change(func() { w.Severed = region })
 			for range testutil.Size(7, 10) {
-				testutil.Sleep(5 * time.Second)
+				synctest.Sleep(5 * time.Second)
 				if s := l.State(); s.Acknowledged != s.Found {
 					t.Fatalf("%s is cut off: %+v", region, s)
 				}
@@ -176,7 +176,7 @@ func TestSevered(t *testing.T) {
 				t.Errorf("%s is cut off, but %d of %d units count as found everywhere", region, s.Everywhere, s.Found)
 			}
 			w.Heal()
-			testutil.Sleep(testutil.Size(25*time.Second, 40*time.Second))
+			synctest.Sleep(testutil.Size(25*time.Second, 40*time.Second))
 			before = l.State()
 			if before.Everywhere != before.Found {
 				t.Errorf("after the cut: %+v", before)
@@ -189,13 +189,13 @@ func TestSevered(t *testing.T) {
 func TestSeveredAtRateZero(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		w.change(func() { w.Severed = "us" })
-		testutil.Sleep(2 * compareEvery)
+		synctest.Sleep(2 * compareEvery)
 		if err := l.Change(Change{Rate: new(0.0)}); err != nil {
 			t.Fatal(err)
 		}
 
 		w.Heal()
-		testutil.Sleep(2 * compareEvery)
+		synctest.Sleep(2 * compareEvery)
 		if s := l.State(); s.Everywhere != s.Acknowledged {
 			t.Errorf("%+v", s)
 		}
@@ -205,12 +205,12 @@ func TestSeveredAtRateZero(t *testing.T) {
 // Shoppers fail over while a node or a whole region is down.
 func TestDown(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		for _, down := range [][]string{{"eu-1"}, {"eu-1", "eu-2"}, {"us-1"}} {
 			for name, n := range w.Nodes {
 				n.Down.Store(slices.Contains(down, name))
 			}
-			testutil.Sleep(testutil.Size(settleTime+2*time.Second, 20*time.Second))
+			synctest.Sleep(testutil.Size(settleTime+2*time.Second, 20*time.Second))
 			s := l.State()
 			if s.RequestsPerSecond < 30 || s.ErrorsPerSecond > 0 || s.Acknowledged != s.Found {
 				t.Errorf("without %v: %+v", down, s)
@@ -226,7 +226,7 @@ func TestAllNodesDown(t *testing.T) {
 			for _, n := range w.Nodes {
 				n.Down.Store(down)
 			}
-			testutil.Sleep(20 * time.Second)
+			synctest.Sleep(20 * time.Second)
 		}
 		if s := l.State(); s.RequestsPerSecond < 30 || s.Acknowledged == 0 {
 			t.Errorf("%+v", s)

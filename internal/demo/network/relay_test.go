@@ -9,8 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 // pair is two connected hosts inside a synctest bubble.
@@ -124,11 +122,11 @@ func TestFlap(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Flap = true })
 		var heard []bool
-		testutil.Sleep(flapEvery / 2)
+		synctest.Sleep(flapEvery / 2)
 		for range 6 {
 			send(t, p.ab, "there?")
 			heard = append(heard, receiveFor(t, p.ba, flapEvery/4) != "")
-			testutil.Sleep(flapEvery*3/4 - time.Millisecond)
+			synctest.Sleep(flapEvery*3/4 - time.Millisecond)
 		}
 		for i := range heard {
 			if heard[i] != (i%2 == 0) {
@@ -200,7 +198,7 @@ func TestBothEndDuringACut(t *testing.T) {
 		p.Change("b", "a", func(l *Link) { l.Cut = true })
 		send(t, p.ab, "lost")
 		p.ab.Close()
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		send(t, p.ba, "lost")
 		p.ba.Close()
 		synctest.Wait()

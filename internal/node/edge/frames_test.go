@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 
 	"golang.org/x/net/http2"
 )
@@ -18,7 +17,7 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		"headers without an end": func(c *client) {
 			check(c.t, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: []byte{0x82}}))
 			for range 4 {
-				testutil.Sleep(time.Second)
+				synctest.Sleep(time.Second)
 				check(c.t, c.framer.WriteContinuation(3, false, nil))
 			}
 		},
@@ -28,15 +27,15 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 				c := s.connect("192.0.2.1").get("/204/0")
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 				due := time.Now().Add(headerTimeout)
 				send(c)
-				testutil.Sleep(time.Until(due) - sweepEvery)
+				synctest.Sleep(time.Until(due) - sweepEvery)
 				wantOpen(t, "o", c)
 				if n := s.Stats().Unread; n < headerBytes {
 					t.Errorf("got %d unread bytes, want at least the header limit", n)
 				}
-				testutil.Sleep(untilStalled)
+				synctest.Sleep(untilStalled)
 				wantOpen(t, "x", c)
 			})
 		})
@@ -55,11 +54,11 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 			nonReader.get("/429/100")
 			following.get("/stream")
 		}
-		testutil.Sleep(untilStalled)
+		synctest.Sleep(untilStalled)
 		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
 			t.Errorf("got delays for the same network: %t, for another: %t; want true, false", own, other)
 		}
-		testutil.Sleep(smallTimeout)
+		synctest.Sleep(smallTimeout)
 		if paced("192.0.2.1") {
 			t.Error("requests are still delayed after the backlog has cleared")
 		}

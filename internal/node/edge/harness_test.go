@@ -18,8 +18,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/testutil"
-
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
@@ -106,7 +104,7 @@ func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 		l := Guard(server, &pipes{conns: make(chan net.Conn)}, o)
 		go func() { _ = server.Serve(l) }() // synctest waits for this goroutine
 		t.Cleanup(func() {
-			testutil.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			server.Close()
 			if s := l.Stats(); s.Connections != 0 || s.Unread != 0 || len(l.networks) != 0 || len(l.waits) != 0 || l.sweeping {
 				t.Errorf("resources remain after the test: %+v, %d networks, %d waits, sweeping: %t", s, len(l.networks), len(l.waits), l.sweeping)

@@ -8,9 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 func TestNewConnectionDisplacesSpareOne(t *testing.T) {
@@ -55,10 +54,10 @@ func TestArrivalsAreReported(t *testing.T) {
 				if test.used {
 					first.get("/200/1").status()
 				}
-				testutil.Sleep(0)
+				synctest.Sleep(0)
 
 				s.dial(test.from)
-				testutil.Sleep(0)
+				synctest.Sleep(0)
 				first.Close()
 
 				if got, want := [2]bool{<-arrivals, <-arrivals}, [2]bool{false, test.wantOverLimit}; got != want {
@@ -78,7 +77,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 		wantOpen(t, "oxo", stream, nonReader, second)
 
 		third := s.dial("203.0.113.1")
-		testutil.Sleep(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		wantOpen(t, "ooo", stream, second, third)
 		if n := s.Stats().Connections; n != 2 {
 			t.Errorf("got %d connections, want 2", n)
@@ -88,7 +87,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 
 		fourth := s.dial("203.0.113.1")
 		s.Close()
-		testutil.Sleep(0)
+		synctest.Sleep(0)
 		wantOpen(t, "oox", second, third, fourth)
 	})
 }
@@ -97,7 +96,7 @@ func TestIdleHTTP2IsDisplaced(t *testing.T) {
 	withSite(t, Options{Connections: 2, TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		stream, idle := s.connect("192.0.2.1").get("/stream"), s.connect("192.0.2.1").get("/204/0")
 		check(t, stream.framer.WriteWindowUpdate(1, 100))
-		testutil.Sleep(untilStalled)
+		synctest.Sleep(untilStalled)
 		wantOpen(t, "oxo", stream, idle, s.connect("198.51.100.1"))
 	})
 }
@@ -120,7 +119,7 @@ func TestHTTPS(t *testing.T) {
 				if err != nil || n != size || response.ProtoMajor != version {
 					t.Errorf("%s: %s, %d bytes, %v", path, response.Proto, n, err)
 				}
-				testutil.Sleep(time.Minute)
+				synctest.Sleep(time.Minute)
 			}
 			wantOpen(t, "o", c)
 		})
@@ -133,7 +132,7 @@ func TestWithoutHandshake(t *testing.T) {
 		if got, _ := io.ReadAll(plain); !strings.HasPrefix(string(got), "HTTP/1.0 400") {
 			t.Errorf("plain HTTP request: got %q, want status 400", got)
 		}
-		testutil.Sleep(headerTimeout)
+		synctest.Sleep(headerTimeout)
 		wantOpen(t, "xx", silent, plain)
 	})
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"cartd/internal/testutil"
 )
 
 const (
@@ -61,7 +59,7 @@ func TestProxyProtocol(t *testing.T) {
 					if status, got := c.response(); status != http.StatusOK || got != test.want {
 						t.Errorf("%s, TLS %t: got %d for client %s, want 200 for %s", name, config != nil, status, got, test.want)
 					}
-					testutil.Sleep(2 * headerTimeout) // the header's deadline must not outlive it
+					synctest.Sleep(2 * headerTimeout) // the header's deadline must not outlive it
 					c.send(request)
 				}
 				c.response()
@@ -95,7 +93,7 @@ func TestBadProxyHeaders(t *testing.T) {
 		}
 		s.through("192.0.2.7").get("/200/0").status() // the others do not delay it
 		wantOpen(t, "xxxooo", clients...)
-		testutil.Sleep(headerTimeout)
+		synctest.Sleep(headerTimeout)
 		wantOpen(t, "xxxxxx", clients...)
 	})
 }
@@ -110,7 +108,7 @@ func TestLimitsApplyBehindProxyProtocol(t *testing.T) {
 		wantOpen(t, "ooxo", healthCheck, alone, first, second)
 
 		alone.get("/200/1")
-		testutil.Sleep(smallTimeout + untilStalled)
+		synctest.Sleep(smallTimeout + untilStalled)
 		wantOpen(t, "oxo", healthCheck, alone, second)
 	})
 	withSite(t, Options{ProxyProtocol: true, Connections: 1}, func(t *testing.T, s *site) {

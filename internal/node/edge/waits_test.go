@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"cartd/internal/testutil"
 )
 
 func overBothProtocols(t *testing.T, o Options, test func(*testing.T, *site)) {
@@ -24,14 +23,14 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 		for _, path := range []string{"/429/100", "/200/100", "/200/100000", "/stream"} {
 			clients = append(clients, s.connect("192.0.2.1").get(path))
 		}
-		testutil.Sleep(smallTimeout - sweepEvery)
+		synctest.Sleep(smallTimeout - sweepEvery)
 		wantOpen(t, "ooooo", clients...)
 		if n := s.Stats().Unread; n < 100_000+5*requestCost {
 			t.Errorf("got %d unread bytes, want at least the large response and five requests", n)
 		}
-		testutil.Sleep(untilStalled)
+		synctest.Sleep(untilStalled)
 		wantOpen(t, "oxxoo", clients...)
-		testutil.Sleep(writeTimeout)
+		synctest.Sleep(writeTimeout)
 		if stats := s.Stats(); stats.Unread != 0 || stats.TimedOut != 2 {
 			t.Errorf("%+v", stats)
 		}
@@ -41,11 +40,11 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 func TestSmallResponseBehindDownload(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		c := s.connect("192.0.2.1").get("/200/50000").get("/200/100")
-		testutil.Sleep(20 * time.Second)
+		synctest.Sleep(20 * time.Second)
 		check(t, c.framer.WriteWindowUpdate(1, 50_000))
-		testutil.Sleep(time.Second) // the small response's timeout only starts now
+		synctest.Sleep(time.Second) // the small response's timeout only starts now
 		check(t, c.framer.WriteWindowUpdate(3, 100))
-		testutil.Sleep(time.Minute)
+		synctest.Sleep(time.Minute)
 		wantOpen(t, "o", c)
 	})
 }
@@ -68,7 +67,7 @@ func TestBudgets(t *testing.T) {
 				for _, request := range test.requests {
 					from, path, _ := strings.Cut(request, " ")
 					clients = append(clients, s.connect(from).get(path))
-					testutil.Sleep(untilStalled)
+					synctest.Sleep(untilStalled)
 				}
 				wantOpen(t, test.want, clients...)
 				if stats := s.Stats(); stats.Unread > s.options.Unread || stats.OverBudget != strings.Count(test.want, "x") {
@@ -84,7 +83,7 @@ func TestBudgets(t *testing.T) {
 func TestHeadersCount(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		s.connect("192.0.2.1").get("/404/100", slices.Repeat([]string{"cookie", strings.Repeat("x", 1000)}, 30)...)
-		testutil.Sleep(untilStalled)
+		synctest.Sleep(untilStalled)
 		if n := s.Stats().Unread; n < requestCost+30_000 {
 			t.Errorf("got %d unread bytes, want at least the request and its headers", n)
 		}

@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/internal/catalog"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -101,7 +100,7 @@ func TestCatalogIsReadWhileItSettles(t *testing.T) {
 				}
 				awaitChange := func() {
 					for range 1000 {
-						testutil.Sleep(catalogEvery)
+						synctest.Sleep(catalogEvery)
 						if summary, _ := f.load(); summary != nil {
 							return
 						}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"cartd/internal/keyfile"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -85,7 +84,7 @@ func TestCertificateOutOfDate(t *testing.T) {
 			if got := log.String(); !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("after %d h: got %q, want %q", hour, got, want)
 			}
-			testutil.Sleep(time.Hour)
+			synctest.Sleep(time.Hour)
 		}
 	})
 }

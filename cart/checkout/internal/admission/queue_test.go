@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/internal/testutil"
 )
 
 func TestOrder(t *testing.T) {
@@ -68,7 +67,7 @@ func TestOverload(t *testing.T) {
 					late.Add(1)
 				}
 			})
-			testutil.Sleep(work / slots / 3)
+			synctest.Sleep(work / slots / 3)
 		}
 		all.Wait()
 		if inTime.Load() < calls/3 || late.Load() > 0 || rejectedCompletions.Load() > 0 {
