@@ -94,11 +94,6 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 			}, nil
 		case r.Context().Err() != nil && previous != nil:
 			return nil, fmt.Errorf("%w; previous error: %w", err, previous)
-		case rejectsQuoteID(r, err):
-			dropped := dropQuoteID(r)
-			if dropped {
-				continue
-			}
 		}
 		delay, hasRetryAfter := retryAfter(response)
 		temporary := hasRetryAfter || isTransient(response, err)
