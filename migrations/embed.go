@@ -1,7 +1,5 @@
 // Package migrations embeds the database schemas as goose migrations, with one directory per database. Older releases
 // reject a newer migration, so the schemas grow by the files in the directory additions instead.
-//
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 package migrations
 
 import "embed"

@@ -1,7 +1,5 @@
 // Package postgres implements [store.Store] on a PostgreSQL database.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // # Commits
 //
 // Commit joins the changes of each cart with the cart's stored snapshot. It writes the snapshots of the whole batch in
@@ -23,9 +21,9 @@
 // # Change log
 //
 // After [Store.EnableLog], the statement that writes snapshots also inserts a row that lists them. These rows are in the
-// fragments table, as are the bookmarks, because released nodes read them there. Their ids start with
-// six bytes of 0xff and are not 16 bytes long, and they never expire. Earlier releases therefore neither load nor purge
-// them, and find all real fragments before them.
+// fragments table, as are the bookmarks, because nodes of 0.11.0 read them there. Their ids start with
+// six bytes of 0xff and are not 16 bytes long, and they never expire. Loads and purges therefore ignore them, and find
+// all real fragments before them.
 //
 //	Row         Rest of the id     checksum              delta
 //	Bookmark    0x01               xxHash64 of the name  the value

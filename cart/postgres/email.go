@@ -2,7 +2,7 @@ package postgres
 
 import "cartd/cart/internal/stored"
 
-// Releases up to 0.3.0 label rows without the hash of the email address. The store labels such rows again in the background.
+// Releases up to 0.3.0 labeled rows without the hash of the email address. The store labels such rows again in the background.
 
 const (
 	// isUnhashed is the SQL condition for a row whose email_hash is missing or stale, and the predicate of the index

@@ -66,8 +66,8 @@ func (s *Store) setUnlisted(err error) {
 	}
 }
 
-// labelLoop maintains the additions to the schema and the labels until ctx is done. It has to keep running, because older
-// nodes may write to the table, and an old dump may replace it.
+// labelLoop maintains the additions to the schema and the labels until ctx is done. It has to keep running, because an old
+// dump may replace the table, and a node that has not yet noticed the columns writes rows without labels.
 func (s *Store) labelLoop(ctx context.Context) {
 	for last := time.Now(); ; {
 		if !retry.Sleep(ctx, labelSoon/2+rand.N(labelSoon)) { // jitter, so that nodes do not run in step

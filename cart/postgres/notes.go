@@ -10,7 +10,7 @@ import (
 
 // noteKey identifies a note: a small value that all nodes of a database share. A note is a row of the fragments table with an
 // empty id, which no cart has, and with the key in the checksum column. It therefore needs no migration and no privileges
-// beyond those for commits, and earlier releases neither read nor purge it.
+// beyond those for commits, and loads and purges ignore it.
 type noteKey int
 
 // These keys are stored, so they must never change.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"fmt"
 	"io/fs"
 	"net"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"cartd/internal/base/pg/pgbatch"
-	"cartd/migrations/additions"
 )
 
 const (
@@ -41,7 +39,7 @@ type Sidecar struct {
 	lender *lender
 
 	reaper  *reaper
-	stop    *context.CancelFunc // a pointer, because the released type is comparable
+	stop    context.CancelFunc
 	running sync.WaitGroup
 }
 
@@ -82,7 +80,7 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 		p.settings.values = append(p.settings.values, "force_generic_plan")
 	}
 	running, stop := context.WithCancel(context.Background())
-	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, lender: newLender(p, opts), reaper: newReaper(p, opts), stop: &stop}
+	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, lender: newLender(p, opts), reaper: newReaper(p, opts), stop: stop}
 	s.running.Go(func() { s.reaper.run(running) })
 	s.running.Go(func() { s.lender.openSpares(running) })
 	if !opts.ReadOnly {
@@ -93,7 +91,7 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 
 // Close waits for running operations and closes all connections.
 func (s *Sidecar) Close() {
-	(*s.stop)()
+	s.stop()
 	s.running.Wait()
 	s.pool.Close()
 }
@@ -112,27 +110,6 @@ func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (M
 
 // OpenDB returns connections of their own to the sidecar's database, for changes of its schema. The caller must close them.
 func (s *Sidecar) OpenDB() *sql.DB { return s.source.openDB(s.opts) }
-
-// ErrLargeTable is returned by [Sidecar.AddIndex] if it may not wait for a concurrent build.
-var ErrLargeTable = additions.ErrLargeTable
-
-// AddIndex creates the index name on a live table, unless a valid one exists. definition is the SQL that follows the
-// table's name in CREATE INDEX. The role must own the table.
-//
-// A large table is indexed only if mayWait is set, and then concurrently, so that writers are not blocked. AddIndex
-// fails while another process builds an index on the table, and replaces one whose build was interrupted.
-func (s *Sidecar) AddIndex(ctx context.Context, table, name, definition string, mayWait bool) error {
-	mode := additions.Quick
-	if mayWait {
-		mode = additions.Full
-	}
-	db := s.source.openDB(s.opts)
-	defer func() { _ = db.Close() }() // all work is already committed
-	if err := additions.AddIndex(ctx, db, additions.Index{Name: name, Table: table, Definition: definition}, mode); err != nil {
-		return fmt.Errorf("add the index %s: %w", name, s.source.explain(explain(err)))
-	}
-	return nil
-}
 
 // Misconfigured reports whether err indicates wrong settings, so that retrying will not help.
 func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUpLater(err) }

@@ -222,7 +222,9 @@ func TestFrozenAdditionLosesItsLocks(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	onEachRoute(t, func(t *testing.T, url string) {
-		live, b := open(t, url, Options{}), newBasket()
+		live, b := openWithoutLoops(t, url), newBasket() // it must not add the index itself
+		defer live.Close()
+		execute(t, url, "DROP INDEX carts_by_label")
 		freezer := pgtest.NewFreezer(t, url)
 		dead, err := NewSidecar(freezer.URL, Options{})
 		if err != nil {
@@ -236,8 +238,7 @@ func TestFrozenAdditionLosesItsLocks(t *testing.T) {
 		defer indexing.Wait()
 		defer freezer.Thaw()
 		indexing.Go(func() {
-			index := additions.Index{Name: "carts_version", Table: "carts", Definition: "(version)"}
-			if additions.AddIndex(background, db, index, additions.Full) == nil {
+			if additions.Carts.Apply(background, db, additions.Postgres, additions.Full).Err() == nil {
 				t.Error("the index was added without its transaction")
 			}
 		})

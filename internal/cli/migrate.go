@@ -65,7 +65,7 @@ func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 
 	o := pgledger.Options{URLFile: files.ofLedger(ledgerURL)}
 	o.Logger = log
-	m, err := pgledger.MigrateWith(cmd.Context(), cmp.Or(ledgerURL, url), o)
+	m, err := pgledger.Migrate(cmd.Context(), cmp.Or(ledgerURL, url), o)
 	if ledgerURL == "" { // the ledger gets a report of its own only if --ledger-url named it
 		if err == nil {
 			carts.schemas = append(carts.schemas, additions.Ledger)

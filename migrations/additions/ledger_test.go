@@ -16,7 +16,7 @@ func (d database) migrateCarts() {
 
 func (d database) migrateLedger() {
 	d.Helper()
-	_, err := pgledger.Migrate(d.Context(), d.url, nil)
+	_, err := pgledger.Migrate(d.Context(), d.url, pgledger.Options{})
 	d.check(err)
 }
 

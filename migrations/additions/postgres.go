@@ -136,28 +136,6 @@ func (postgres) isSubscriber(ctx context.Context, db *sql.DB, s *Schema) (subscr
 
 func (postgres) indexLarge(i Index) string { return i.create("CONCURRENTLY") }
 
-// AddIndex builds an index that is not part of a [Schema] in the same way, unless a valid one exists in PostgreSQL.
-func AddIndex(ctx context.Context, db *sql.DB, i Index, mode Mode) error {
-	var large []Index
-	err := transact(ctx, db, func(tx *sql.Tx) error {
-		if _, err := tx.ExecContext(ctx, lockTables([]string{i.Table}, mode)+waitBriefly); err != nil {
-			return err
-		}
-		const isValid = "SELECT EXISTS (SELECT 1 FROM pg_index WHERE indexrelid = to_regclass($1) AND indisvalid)"
-		var valid bool
-		err := tx.QueryRowContext(ctx, isValid, i.Name).Scan(&valid)
-		if err != nil || valid {
-			return err
-		}
-		large, err = indexSmall(ctx, tx, []Index{i})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return indexLarge(ctx, db, Postgres, large, mode)
-}
-
 // PostgreSQL error codes (SQLSTATE).
 const (
 	featureNotSupported   = "0A000"

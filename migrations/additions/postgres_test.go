@@ -255,22 +255,6 @@ func TestAnotherInstallationInTheSearchPath(t *testing.T) {
 	own.want("SELECT note FROM "+otherSchema+".fragments_notes", "lease")
 }
 
-func TestAddIndex(t *testing.T) {
-	t.Parallel()
-	d := create(t, pgtest.New(t))
-	add := func(name string, mayWait bool) error {
-		return d.sidecar.AddIndex(t.Context(), "carts", name, "(version)", mayWait)
-	}
-	d.check(add("small", false))
-	d.exec(fillCarts)
-	d.check(add("small", false))
-	if err := add("large", false); !errors.Is(err, postgres.ErrLargeTable) {
-		t.Errorf("got %v, want %v", err, postgres.ErrLargeTable)
-	}
-	d.check(add("large", true))
-	d.want("SELECT count(*) FROM pg_index WHERE indexrelid IN ('small'::REGCLASS, 'large'::REGCLASS) AND indisvalid", "2")
-}
-
 // TestWithOwnServer runs the tests that need roles, a pooler or PostgreSQL's programs. Each gets a database on one server.
 func TestWithOwnServer(t *testing.T) {
 	t.Parallel()

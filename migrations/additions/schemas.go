@@ -23,7 +23,7 @@ type Schema struct {
 	lastIndex string
 	// versions is the name of the version table.
 	versions string
-	// anyOwner names the addition that a role makes even if it cannot hand the tables over, as in release 0.3.0.
+	// anyOwner names the addition that a role makes even if it cannot hand the tables over, as 0.11.0 does.
 	anyOwner string
 
 	versionTable Addition // creates the version table

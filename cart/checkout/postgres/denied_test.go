@@ -16,7 +16,7 @@ func TestRoleThatMayNotUseTheLaterTables(t *testing.T) {
 	const later = "cartd_ledger_attempts, cartd_ledger_deferred_erasures, cartd_ledger_holds, cartd_ledger_hold_counters, " +
 		"cartd_ledger_customer_merges, cartd_ledger_watches, cartd_ledger_processing"
 	pg := startServer(t)
-	if _, err := Migrate(t.Context(), pg.URL, nil); err != nil {
+	if _, err := Migrate(t.Context(), pg.URL, Options{}); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, pg.URL, `CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;

@@ -2,8 +2,6 @@
 // connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
 // trip, even on a connection that has not run its statements before.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // # Synchronous standbys
 //
 // If a commit's wait for the standby is interrupted, the commit is visible on the primary but would be lost in a

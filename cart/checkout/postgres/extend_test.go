@@ -52,7 +52,7 @@ func TestRoleThatCannotAddThePaymentTables(t *testing.T) {
 	stale, _, err := (&watched{db: db}).identify(t.Context())
 	n.Check(err)
 
-	_, err = Migrate(t.Context(), pg.URL, nil)
+	_, err = Migrate(t.Context(), pg.URL, Options{})
 	n.Check(err)
 	n.await("a payment starts, without a GRANT or a restart", func() bool {
 		result, _ := n.l.StartPayment(t.Context(), o.Sale)
@@ -108,7 +108,7 @@ func TestLargeLedgerIsIndexedWhileSelling(t *testing.T) {
 	execute(t, pg.URL, "SELECT pg_cancel_backend(pid) FROM pg_stat_progress_create_index")
 	_, err = conn.Exec(t.Context(), "COMMIT")
 	n.Check(err)
-	_, err = Migrate(t.Context(), pg.URL, nil)
+	_, err = Migrate(t.Context(), pg.URL, Options{})
 	n.Check(err)
 	n.Equal("valid indexes after an interrupted build", indexes("indisvalid"), 2)
 }
@@ -185,7 +185,7 @@ func TestSalesContinueWhileTablesAreAdded(t *testing.T) {
 			}
 		})
 	}
-	_, err := Migrate(t.Context(), pg.URL, nil)
+	_, err := Migrate(t.Context(), pg.URL, Options{})
 	migrated.Store(true)
 	shoppers.Wait()
 

@@ -53,7 +53,7 @@ func TestLedgerWithOnlyThePaymentTables(t *testing.T) {
 	}
 	stale := wantRows("rows without the tables", 0)
 
-	_, err := Migrate(t.Context(), pg.URL, nil)
+	_, err := Migrate(t.Context(), pg.URL, Options{})
 	n.Check(err)
 	wantRows("rows with the tables", 2)
 	_, err = write(stale)

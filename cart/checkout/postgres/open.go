@@ -108,13 +108,8 @@ func (w *watched) firstCheck(ctx context.Context) (server, error) {
 }
 
 // Migrate brings the schema of a ledger up to date, while nodes keep selling. The tables that it adds to an existing
-// ledger get the privileges that roles have on the others.
-func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration, error) {
-	return MigrateWith(ctx, url, Options{Options: sqlledger.Options{Logger: log}})
-}
-
-// MigrateWith is like [Migrate], but takes the logger and the URL's file from opts. It ignores the other options.
-func MigrateWith(ctx context.Context, url string, opts Options) (store.Migration, error) {
+// ledger get the privileges that roles have on the others. It uses only the logger and the URL's file of opts.
+func Migrate(ctx context.Context, url string, opts Options) (store.Migration, error) {
 	log := cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{Logger: log, URLFile: opts.URLFile, FsyncElsewhere: true}) // the nodes check that setting
 	if err != nil {

@@ -172,7 +172,7 @@ func TestSetUp(t *testing.T) {
 		return errors.Is(err, ErrNotMigrated)
 	})
 	n.Erase("ann")
-	m, err := Migrate(t.Context(), server.URL, nil)
+	m, err := Migrate(t.Context(), server.URL, Options{})
 	n.Check(err)
 	n.Equal("migration", m, store.Migration{To: 1})
 	n.stats()

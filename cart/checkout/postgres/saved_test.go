@@ -155,7 +155,7 @@ func TestSavedSales(t *testing.T) {
 			CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop`)
 		n := open(t, strings.Replace(url, "cartd@", "shop@", 1), opts)
 		n.Buy(ledgertest.Fresh(""))
-		_, err := Migrate(t.Context(), url, nil)
+		_, err := Migrate(t.Context(), url, Options{})
 		n.Check(err)
 		n.await("the attempt is back", func() bool { return n.stats().PendingPayments == 1 })
 	})

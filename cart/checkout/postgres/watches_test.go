@@ -143,7 +143,7 @@ func TestWatchesDoNotDeadlock(t *testing.T) {
 func TestLedgerWithoutTheWatchTable(t *testing.T) {
 	server := startServer(t)
 	source := open(t, server.Database(t, "source"), Options{})
-	if _, err := Migrate(t.Context(), server.URL, nil); err != nil {
+	if _, err := Migrate(t.Context(), server.URL, Options{}); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, server.URL, `CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;
@@ -224,7 +224,7 @@ func TestWatchesAreSaved(t *testing.T) {
 
 func TestLedgerWithoutTheProcessingTable(t *testing.T) {
 	server := startServer(t)
-	if _, err := Migrate(t.Context(), server.URL, nil); err != nil {
+	if _, err := Migrate(t.Context(), server.URL, Options{}); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, server.URL, `CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;

@@ -33,7 +33,7 @@ func TestRestoreExplainsAMissingWatchTable(t *testing.T) {
 
 	log := slog.New(slog.DiscardHandler)
 	pg := pgtest.Start(t)
-	if _, err := pgledger.Migrate(t.Context(), pg.URL, nil); err != nil {
+	if _, err := pgledger.Migrate(t.Context(), pg.URL, pgledger.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	const role = "CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop; REVOKE ALL ON cartd_ledger_watches FROM shop"
