@@ -2,11 +2,6 @@
 // durable, and saves it. It uses storage only through [store.Store] and other nodes only through [Replicator]. Package
 // [rules] defines the effect of each command.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
-// The names that this package once declared for carts, commands and stores, such as ID and Store, remain as aliases.
-// New code should import them from packages rules and store.
-//
 // # Layers
 //
 // This package serves requests: credentials, prices, responses, and the order of a request's steps. It also creates the

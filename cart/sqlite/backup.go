@@ -30,21 +30,16 @@ type Saved struct {
 
 // Backup writes a point-in-time copy of the store in dir to file, which must not exist. The store may be closed, or in
 // use by another process, which is not interrupted. The copy is a single SQLite file that only its owner can read. It
-// contains all committed changes, from both the snapshots and the journal. It is verified and synced before it gets its
-// final name, so file does not exist if Backup fails or ctx is done. Backup first removes the partial files that
-// interrupted backups have left beside file.
+// contains all committed changes, from both the snapshots and the journal, and the extras. It is verified and synced
+// before it gets its final name, so file does not exist if Backup fails or ctx is done. Backup first removes the partial
+// files that interrupted backups have left beside file.
 //
 // The error wraps
 //   - [fs.ErrNotExist] if dir has no store, or file's directory does not exist,
 //   - [fs.ErrExist] if file exists,
 //   - [store.ErrNewer] if a later release wrote the journal, or
 //   - [store.ErrDamaged] if the damage goes beyond individual carts.
-func Backup(ctx context.Context, dir, file string) (Saved, error) {
-	return BackupWith(ctx, dir, file, Extras{})
-}
-
-// BackupWith is like [Backup], but also adds extras to the copy.
-func BackupWith(ctx context.Context, dir, file string, extras Extras) (Saved, error) {
+func Backup(ctx context.Context, dir, file string, extras Extras) (Saved, error) {
 	saved, err := backup(ctx, dir, file, extras)
 	if err != nil {
 		return Saved{}, fmt.Errorf("sqlite: backup of %s: %w", dir, err)

@@ -20,7 +20,7 @@ import (
 func backedUp(t *testing.T, dir string) (Saved, *Store) {
 	t.Helper()
 	copied := t.TempDir()
-	saved, err := Backup(background, dir, filepath.Join(copied, databaseName))
+	saved, err := Backup(background, dir, filepath.Join(copied, databaseName), Extras{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestBackup(t *testing.T) {
 	commit(t, s, snapshot.add(t, "pears"), journal.add(t, "plums"))
 	for range 2 {
 		file := filepath.Join(t.TempDir(), "backup")
-		saved, err := Backup(background, dir, file)
+		saved, err := Backup(background, dir, file, Extras{})
 		info, e := os.Stat(file)
 		if err != nil || e != nil {
 			t.Fatal(err, e)
@@ -140,7 +140,7 @@ func TestBackupsThatFail(t *testing.T) {
 		"file exists":  {background, dir, taken, fs.ErrExist},
 		"cancelled":    {done, dir, filepath.Join(to, "new"), context.Canceled},
 	} {
-		if _, err := Backup(test.ctx, test.dir, test.file); !errors.Is(err, test.want) {
+		if _, err := Backup(test.ctx, test.dir, test.file, Extras{}); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", name, err, test.want)
 		}
 	}
@@ -151,7 +151,7 @@ func TestBackupsThatFail(t *testing.T) {
 	}
 	wantDamaged(t, copied, b)
 	execute(t, dir, "INSERT INTO journal (seq, batch, checksum) VALUES (99, x'00', 0)")
-	if _, err := Backup(background, dir, filepath.Join(to, "new")); !errors.Is(err, store.ErrDamaged) {
+	if _, err := Backup(background, dir, filepath.Join(to, "new"), Extras{}); !errors.Is(err, store.ErrDamaged) {
 		t.Errorf("with a damaged journal: %v", err)
 	}
 	wantFiles(t, to, "taken")

@@ -1,8 +1,6 @@
 // Package sqlite implements [store.Store] in a local directory, with a SQLite database and a write-ahead journal of its
 // own.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // # Commits
 //
 // Commit encodes the deltas of a batch, for any number of carts, and appends them to the journal with one write and one

@@ -80,7 +80,7 @@ func TestBackupToAFullDisk(t *testing.T) {
 		b := newBasket()
 		commit(t, s, b.add(t, fmt.Sprint("line ", i, string(bytes.Repeat([]byte{'x'}, 500)))))
 	}
-	if _, err := Backup(background, dir, filepath.Join(full, "backup")); err == nil {
+	if _, err := Backup(background, dir, filepath.Join(full, "backup"), Extras{}); err == nil {
 		t.Error("a 100 kB backup succeeded on a 64 kB file system")
 	}
 	wantFiles(t, full)

@@ -155,7 +155,7 @@ func TestDamagedJournal(t *testing.T) {
 				h.edit(t, file, flip)
 				for what, try := range map[string]func() error{
 					"open":   func() error { _, err := Open(background, h.dir, Options{}); return err },
-					"backup": func() error { _, err := Backup(background, h.dir, h.dir+"/backup"); return err },
+					"backup": func() error { _, err := Backup(background, h.dir, h.dir+"/backup", Extras{}); return err },
 				} {
 					if err := try(); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), test.want) ||
 						!strings.Contains(err.Error(), journalName(h.dir, file)) {

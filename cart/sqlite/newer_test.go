@@ -98,7 +98,7 @@ func TestNewerJournal(t *testing.T) {
 			plant(t, h)
 			_, err := Open(background, h.dir, Options{})
 			wantNewer(t, err, name)
-			_, err = Backup(background, h.dir, filepath.Join(t.TempDir(), "copy"))
+			_, err = Backup(background, h.dir, filepath.Join(t.TempDir(), "copy"), Extras{})
 			wantNewer(t, err, name)
 		})
 	}

@@ -36,6 +36,6 @@ func TestRootLeavesFilesToTheOwner(t *testing.T) {
 	s, err := Open(t.Context(), dir, Options{})
 	check(err)
 	check(s.Close())
-	_, err = Backup(t.Context(), dir, filepath.Join(t.TempDir(), "backup"))
+	_, err = Backup(t.Context(), dir, filepath.Join(t.TempDir(), "backup"), Extras{})
 	check(err)
 }

@@ -12,8 +12,8 @@ import (
 func TestBackupRemovesAbandonedFiles(t *testing.T) {
 	dir, running, crashed := t.TempDir(), t.TempDir(), t.TempDir()
 	closeStore(t, open(t, dir))
-	_, err := BackupWith(background, dir, filepath.Join(running, "first"), Extras{Add: func(partial string) error {
-		_, err := Backup(background, dir, filepath.Join(running, "second"))
+	_, err := Backup(background, dir, filepath.Join(running, "first"), Extras{Add: func(partial string) error {
+		_, err := Backup(background, dir, filepath.Join(running, "second"), Extras{})
 		journal := filepath.Join(crashed, filepath.Base(partial)+"-journal")
 		return errors.Join(err, os.CopyFS(crashed, os.DirFS(running)), os.WriteFile(journal, nil, 0o600))
 	}})
@@ -22,7 +22,7 @@ func TestBackupRemovesAbandonedFiles(t *testing.T) {
 	}
 	wantFiles(t, running, "first", "second")
 
-	if _, err := Backup(background, dir, filepath.Join(crashed, "third")); err != nil {
+	if _, err := Backup(background, dir, filepath.Join(crashed, "third"), Extras{}); err != nil {
 		t.Fatal(err)
 	}
 	wantFiles(t, crashed, "second", "third")
@@ -43,7 +43,7 @@ func TestBackupRemovesPartialFilesWithoutALock(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Backup(background, dir, filepath.Join(backups, "nightly")); err != nil {
+	if _, err := Backup(background, dir, filepath.Join(backups, "nightly"), Extras{}); err != nil {
 		t.Fatal(err)
 	}
 	wantFiles(t, backups, ".cartd-20260702T030000Z.db.18.part", ".film.20.part", "nightly")
@@ -56,7 +56,7 @@ func TestBackupWithoutHardLinks(t *testing.T) {
 	t.Cleanup(func() { link = os.Link })
 
 	link = func(string, string) error { return fs.ErrPermission }
-	if _, err := Backup(background, dir, filepath.Join(to, databaseName)); err != nil {
+	if _, err := Backup(background, dir, filepath.Join(to, databaseName), Extras{}); err != nil {
 		t.Fatal(err)
 	}
 	wantFiles(t, to, databaseName)
@@ -66,7 +66,7 @@ func TestBackupWithoutHardLinks(t *testing.T) {
 		return errors.Join(fs.ErrPermission, os.WriteFile(file, []byte("other"), 0o600))
 	}
 	taken := filepath.Join(to, "taken")
-	if _, err := Backup(background, dir, taken); !errors.Is(err, fs.ErrExist) {
+	if _, err := Backup(background, dir, taken, Extras{}); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got %v, want %v", err, fs.ErrExist)
 	}
 	if content, _ := os.ReadFile(taken); string(content) != "other" {

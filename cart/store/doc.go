@@ -1,7 +1,5 @@
 // Package store defines the contract between the cart service and its storage.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // A [Store] loads carts, commits changes by joining them into the stored state, purges expired carts and lists
 // versions for anti-entropy. Packages sqlite and postgres implement it, and package storetest checks an
 // implementation.

@@ -1,8 +1,6 @@
 // Package storetest is a conformance suite for implementations of store.Store. Each implementation's tests call [Run],
 // and test any behavior beyond the contract themselves.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // The suite checks one invariant. After any sequence of commits, loads, restarts and crashes, a load returns the join
 // of all committed changes of the cart, with the same canonical encoding.
 package storetest

@@ -918,7 +918,7 @@ func closed(t *testing.T, db Database) {
 		t.Fatal("Commit succeeded on a closed store")
 	}
 	if _, err := s.Load(t.Context(), a.id); err == nil || errors.Is(err, rules.ErrNotFound) {
-		t.Fatalf("Load on a closed store: got %v, want an error other than cart.ErrNotFound", err)
+		t.Fatalf("Load on a closed store: got %v, want an error other than rules.ErrNotFound", err)
 	}
 	if _, err := s.Versions(t.Context(), rules.ID{}, rules.LastID, 1); err == nil {
 		t.Fatal("Versions succeeded on a closed store")

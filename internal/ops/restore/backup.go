@@ -49,6 +49,6 @@ func Backup(ctx context.Context, from Target, file string, log *slog.Logger) (sa
 			log.Warn("the backup contains customer carts but not their key; pass the node's --customer-key-file, or back up that file separately")
 		}
 	}
-	saved.Saved, err = sqlite.BackupWith(ctx, dir, file, extras)
+	saved.Saved, err = sqlite.Backup(ctx, dir, file, extras)
 	return saved, err
 }

@@ -54,6 +54,6 @@ func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
 	}
 	into.failures = commitAttempts
 	if err := r.commit(t.Context()); !errors.Is(err, store.ErrUnavailable) {
-		t.Errorf("got %v, want cart.ErrNoRoom", err)
+		t.Errorf("got %v, want store.ErrUnavailable", err)
 	}
 }
