@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"time"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/internal/keyfile"
 )
 
@@ -31,7 +29,7 @@ type aloneSettings struct {
 // current returns the node's record. ok is false while the ledger or the database is unidentified.
 func (s *aloneSettings) current(ctx context.Context) (record aloneRecord, ok bool) {
 	n := s.node
-	if db, isPostgres := store.As[*postgres.Store](n.store); isPostgres {
+	if db := n.database; db != nil {
 		// Until the database has been inspected, its fingerprint is that of the previous process.
 		s.inspected = s.inspected || db.Inspect(ctx) == nil
 		fingerprint := db.Landmarks()

@@ -49,8 +49,7 @@ func (c *customers) key() (*rules.CustomerKey, error) {
 
 // keyDatabase returns the database in which the node keeps its own customer key, if it does.
 func (n *Node) keyDatabase() (*postgres.Store, bool) {
-	db, ok := store.As[*postgres.Store](n.store)
-	return db, ok && n.region == nil && n.config.Customers.Key == nil
+	return n.database, n.database != nil && n.region == nil && n.config.Customers.Key == nil
 }
 
 // guardCustomerKey loads the customer key and announces it to the cluster. A missing or unreadable key does not fail

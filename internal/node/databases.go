@@ -3,18 +3,16 @@ package node
 import (
 	"fmt"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/internal/ops/status"
 )
 
 // sharedDatabase returns the database that the node must share with its region, or nil if it has a local store.
 func (n *Node) sharedDatabase() gossip.Database {
-	if db, ok := store.As[*postgres.Store](n.store); ok {
-		return db
+	if n.database == nil {
+		return nil
 	}
-	return nil
+	return n.database
 }
 
 // awaitsAdmission reports whether the node is still comparing its database with another node's, or has been refused.

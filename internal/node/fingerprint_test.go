@@ -106,7 +106,7 @@ func TestOldFingerprintAllowsForThePurge(t *testing.T) {
 			ageFingerprint(t, c.DataDir, test.days*24*time.Hour, test.isOldRelease)
 			runSQL(t, c.DatabaseURL, "DELETE FROM carts")
 
-			db, _ := store.As[*postgres.Store](mustStart(t, c).store)
+			db := mustStart(t, c).database
 			mustSucceed(t, db.Inspect(t.Context()))
 			if db.Emptied() != test.wantEmptied {
 				t.Errorf("emptied is %v, want %v", db.Emptied(), test.wantEmptied)
@@ -123,7 +123,7 @@ func TestFingerprintGetsAndKeepsExpiriesDespiteFailedReads(t *testing.T) {
 	n := mustStart(t, c)
 	storeCustomerCart(t, n.Service())
 
-	db, _ := store.As[*postgres.Store](n.store)
+	db := n.database
 	mustSucceed(t, db.Inspect(t.Context()))
 	saver := fingerprintSaver{db: db, dir: t.TempDir()}
 	wantExpiry := func(ctx context.Context, want bool, when string) {

@@ -19,7 +19,9 @@ import (
 	"cartd/api/overload"
 	"cartd/cart"
 	"cartd/cart/checkout/webhook"
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
+	"cartd/cart/sqlite"
 	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/internal/node/metrics"
@@ -35,8 +37,10 @@ type Node struct {
 	metrics       *prometheus.Registry
 	tracer        trace.TracerProvider // nil if tracing is disabled
 	config        Config
-	store         store.Store
-	storeLocation string // directory or database address, for logs
+	store         store.Store     // database or localStore, wrapped by Hooks.Store
+	database      *postgres.Store // nil on SQLite
+	localStore    *sqlite.Store   // nil on PostgreSQL
+	storeLocation string          // directory or database address, for logs
 	service       *cart.Service
 	region        *gossip.Node // nil for a standalone node
 	forwards      *forwarder   // nil for a standalone node
@@ -205,9 +209,8 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 // deleted, it returns that error.
 func (n *Node) Wait(ctx context.Context) error {
 	var storeFailure <-chan struct{}
-	f, ok := store.As[backgroundWriter](n.store)
-	if ok {
-		storeFailure = f.Failed()
+	if n.localStore != nil { // it also writes in the background, where no request sees a failure
+		storeFailure = n.localStore.Failed()
 	}
 	select {
 	case <-ctx.Done():
@@ -219,7 +222,7 @@ func (n *Node) Wait(ctx context.Context) error {
 	case <-n.service.Failed():
 		return storeFailed(n.service.Err())
 	case <-storeFailure:
-		return storeFailed(f.Err())
+		return storeFailed(n.localStore.Err())
 	}
 }
 

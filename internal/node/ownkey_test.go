@@ -44,8 +44,7 @@ func TestRecoveryIncludesTheCustomerKey(t *testing.T) {
 	if _, _, _, err := n.Service().Create(t.Context(), cart.Access{}, "EUR", nil, store.Default); err != nil {
 		t.Fatal(err)
 	}
-	nodeDB, _ := store.As[*postgres.Store](n.store)
-	if err := nodeDB.Inspect(t.Context()); err != nil { // so that the node knows of a row that it can miss
+	if err := n.database.Inspect(t.Context()); err != nil { // so that the node knows of a row that it can miss
 		t.Fatal(err)
 	}
 	if err := pgtest.Exec(n.config.DatabaseURL, "TRUNCATE carts, fragments"); err != nil {

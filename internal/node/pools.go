@@ -3,14 +3,12 @@ package node
 import (
 	"strings"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/internal/ops/status"
 )
 
 // poolStatus returns an entry for each PostgreSQL server that the node uses. doc must have its checkout status.
 func (n *Node) poolStatus(doc *status.Document) (pools []status.Pool) {
-	if db, ok := store.As[*postgres.Store](n.store); ok {
+	if db := n.database; db != nil {
 		s := db.Stats()
 		pools = append(pools, status.Pool{Server: serverOf(n.storeLocation), Carts: s.Writers.Max + s.Readers.Max, Allowed: db.AllowedConns()})
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/internal/base/pg/primary"
 	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
@@ -53,8 +51,8 @@ func (n *Node) findPromotedLedger(ledgerID string) (violated *agreement, conflic
 // secondPrimaries returns the writable servers beside those of the carts and the ledger. It lists each server once.
 func (n *Node) secondPrimaries() (all []status.SecondPrimary) {
 	var rivals []primary.Rival
-	if db, ok := store.As[*postgres.Store](n.store); ok {
-		rivals = db.Rivals()
+	if n.database != nil {
+		rivals = n.database.Rivals()
 	}
 	if n.sales.ledger != nil {
 		rivals = append(rivals, n.sales.ledger.Rivals()...)

@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/gossip/replication"
 )
 
@@ -38,11 +36,6 @@ type regionsNoteStore interface {
 	SwapRegionsNote(ctx context.Context, old, next []byte) (swapped bool, err error)
 }
 
-var (
-	_ regionsNoteStore = (*postgres.Store)(nil)
-	_ regionsNoteStore = regionsNoteDir("")
-)
-
 // saveRegionsNote loads the last known state of the remote regions from the store. It then saves that state
 // periodically, and once more when ctx is done. With this note, a region that restarts all its nodes during a partition
 // keeps serving customers and checkouts, if it did so before. So does a region that is given --join-wan before a second
@@ -50,10 +43,8 @@ var (
 func (n *Node) saveRegionsNote(ctx context.Context) {
 	k := regionsNoteSaver{store: regionsNoteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
 	k.settings = aloneSettings{node: n}
-	if db, ok := store.As[regionsNoteStore](n.store); ok {
-		k.store = db
-	} else if n.config.DatabaseURL != "" { // a hook has wrapped the store and hidden these methods
-		return
+	if n.database != nil {
+		k.store = n.database
 	}
 	failing := false
 	every(ctx, saveRegionsNoteEvery, func() {

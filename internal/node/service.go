@@ -8,8 +8,6 @@ import (
 	"net"
 
 	"cartd/cart"
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/gossip/replication"
 	"cartd/internal/base/lookup"
@@ -57,8 +55,8 @@ func (n *Node) startService(ctx context.Context) error {
 	o.Scheduler, o.CustomerKey = c.Hooks.Scheduler, n.customers.key
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
-	if db, ok := store.As[*postgres.Store](n.store); ok {
-		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
+	if n.database != nil {
+		n.background(func(ctx context.Context) { n.watchDatabase(ctx, n.database, &c) })
 	}
 	if n.region == nil {
 		n.onStop(stopTimeout, n.protectRetained)
@@ -77,8 +75,8 @@ func (n *Node) startService(ctx context.Context) error {
 		return err
 	}
 	n.onStop(stopTimeout, n.region.Stop)
-	if db, ok := store.As[databaseClock](n.store); ok {
-		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
+	if n.database != nil {
+		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, n.database, n.region.Core()) })
 	}
 	n.background(n.saveRegionsNote)
 	if n.hasLocalStores() {
@@ -109,8 +107,7 @@ type lateCarts struct {
 func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 	c := n.config.Cluster
 	var log replication.LogCarts
-	_, hasLog := store.As[store.ChangeLog](n.store)
-	usesLog := hasLog && n.config.DatabaseURL != "" && !n.config.FullIndex
+	usesLog := n.database != nil && !n.config.FullIndex
 	if usesLog {
 		log = carts
 	}

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/internal/base/retry"
 )
 
@@ -17,11 +15,10 @@ import (
 
 // databaseSpillPrefixes returns the prefix of this standalone node's spill files, or none if its database is not identified.
 func (n *Node) databaseSpillPrefixes() []string {
-	db, ok := store.As[*postgres.Store](n.store)
-	if !ok {
+	if n.database == nil {
 		return nil
 	}
-	l := db.Landmarks()
+	l := n.database.Landmarks()
 	unknown := l.Database == "" && l.Made == 0
 	if unknown || l.Foreign() {
 		return nil
@@ -34,8 +31,8 @@ func (n *Node) databaseSpillPrefixes() []string {
 // adoptStandaloneSpills loads the spill files of this node's database. Until the database has been inspected, its
 // fingerprint is that of the previous process.
 func (n *Node) adoptStandaloneSpills(ctx context.Context) {
-	db, ok := store.As[*postgres.Store](n.store)
-	if !ok || !n.config.HasDataDir {
+	db := n.database
+	if db == nil || !n.config.HasDataDir {
 		return
 	}
 	if db.Inspect(ctx) == nil { // before any request can see a cart without these writes

@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/cart/postgres"
-	"cartd/cart/sqlite"
-	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/gossip/replication"
 	"cartd/internal/base/program"
@@ -39,7 +36,7 @@ func (n *Node) Status() *status.Document {
 	carts := n.service.Stats()
 	fillCarts(doc, carts, n.service.Indexed())
 	doc.Audit = auditStatus(n.service.Audit())
-	fillStore(doc, n.store, n.storeLocation)
+	n.fillStore(doc)
 	if doc.Store != nil { // nil if a hook has wrapped the store
 		fillCommits(doc, carts)
 		doc.Store.Standby = n.standbyStatus()
@@ -81,11 +78,10 @@ func (n *Node) Status() *status.Document {
 
 // standbyStatus returns nil unless this node is in a cluster and uses PostgreSQL.
 func (n *Node) standbyStatus() *status.Standby {
-	db, ok := store.As[*postgres.Store](n.store)
-	if !ok || n.region == nil {
+	if n.database == nil || n.region == nil {
 		return nil
 	}
-	address, listed, err := db.Standby()
+	address, listed, err := n.database.Standby()
 	return &status.Standby{Listed: listed, Address: address, WhyNot: errorText(err)}
 }
 
@@ -168,27 +164,25 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 	}
 }
 
-func fillStore(doc *status.Document, db store.Store, at string) {
-	switch db := db.(type) {
-	case store.Wrapper:
-		fillStore(doc, db.Unwrap(), at)
-	case *postgres.Store:
+func (n *Node) fillStore(doc *status.Document) {
+	if db := n.database; db != nil {
 		s := db.Stats()
 		doc.Store = &status.Store{
-			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: adjustToClock(doc, s.AwaySince), Outages: s.Outages,
+			Kind: "postgres", At: n.storeLocation, Reachable: s.Reachable, AwaySince: adjustToClock(doc, s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
 			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: db.Landmarks().Emptied, Size: db.Size(),
 			LastError: errorText(s.LastError), Unlisted: errorText(s.Unlisted),
 		}
-	case *sqlite.Store:
-		s := db.Stats()
-		doc.Store = &status.Store{
-			Kind: "sqlite", At: at, Reachable: true,
-			Commits: s.Commits, Changes: s.Changes,
-			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
-			Pending: s.Pending, Journal: s.JournalBytes, Size: db.Size(),
-		}
+		return
+	}
+
+	s := n.localStore.Stats()
+	doc.Store = &status.Store{
+		Kind: "sqlite", At: n.storeLocation, Reachable: true,
+		Commits: s.Commits, Changes: s.Changes,
+		LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
+		Pending: s.Pending, Journal: s.JournalBytes, Size: n.localStore.Size(),
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
-	"cartd/cart/store"
 	"cartd/internal/base/fileutil"
 	"cartd/internal/base/retry"
 )
@@ -30,7 +29,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 			JournalBytes: journalBytes(c.Memory),
 		})
 		if err == nil {
-			n.store = s
+			n.store, n.localStore = s, s
 		}
 		return err
 	}
@@ -50,7 +49,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	}
 	s, err := postgres.Open(ctx, c.DatabaseURL, o)
 	if err == nil {
-		n.store = s
+		n.store, n.database = s, s
 		n.retireOldStore()
 	}
 	return err
@@ -65,12 +64,12 @@ func statementSpanName(ctx context.Context, statement string) string {
 // in memory, outside the budget for carts and at about four times their size. So a small budget gets a small journal.
 func journalBytes(memory int64) int64 { return min(max(memory/64, 1<<20), 16<<20) }
 
-// databaseErr returns an error if PostgreSQL is currently unreachable. It returns nil for any other store.
+// databaseErr returns an error if PostgreSQL is currently unreachable. It returns nil on SQLite.
 func (n *Node) databaseErr() error {
-	if s, ok := store.As[*postgres.Store](n.store); ok {
-		return s.Reachable()
+	if n.database == nil {
+		return nil
 	}
-	return nil
+	return n.database.Reachable()
 }
 
 // firstLoginErr returns an error if the database or the ledger has rejected every login since the node started. Such a
@@ -86,15 +85,6 @@ func (n *Node) firstLoginErr() error {
 	}
 	return nil
 }
-
-// backgroundWriter is a store that also writes in the background, after commits have returned. No request sees a
-// failure of those writes, so the node has to watch for it.
-type backgroundWriter interface {
-	Failed() <-chan struct{}
-	Err() error
-}
-
-var _ backgroundWriter = (*sqlite.Store)(nil)
 
 func storeFailed(err error) error {
 	if errors.Is(err, fileutil.ErrDeleted) { // it has advice of its own
@@ -136,12 +126,11 @@ const dropLogRetryDelay = 10 * time.Second
 // dropChangeLog deletes the change log in the database of a standalone node with --full-index, and retries until that
 // succeeds. This node logs nothing, so a region must not continue from a position in that log.
 func (n *Node) dropChangeLog(ctx context.Context) {
-	db, ok := store.As[*postgres.Store](n.store)
-	if !ok {
+	if n.database == nil {
 		return
 	}
 	for first := true; ; first = false {
-		err := db.DropLog(ctx)
+		err := n.database.DropLog(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

@@ -3,8 +3,6 @@ package node
 import (
 	"fmt"
 
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 	"cartd/gossip/replication"
 	"cartd/internal/node/topics"
 	"cartd/internal/ops/status"
@@ -18,7 +16,7 @@ func (n *Node) unreachedDatabase() string {
 		return ""
 	}
 
-	if db, ok := store.As[*postgres.Store](n.store); ok && !db.WasReached() {
+	if n.database != nil && !n.database.WasReached() {
 		if peer := n.region.DatabaseWriter(); peer != "" {
 			return n.reportUnreached("database", peer)
 		}

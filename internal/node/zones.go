@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"cartd/cart/postgres"
-	"cartd/cart/store"
 )
 
 const (
@@ -42,9 +39,8 @@ func (n *Node) zoneFault() string {
 // outageStart returns since when PostgreSQL has been unreachable or has committed nothing. It returns the zero time if
 // PostgreSQL works or is not used.
 func (n *Node) outageStart() time.Time {
-	db, ok := store.As[*postgres.Store](n.store)
-	switch {
-	case !ok:
+	switch db := n.database; {
+	case db == nil:
 	case db.Reachable() != nil:
 		return db.Stats().AwaySince
 	case n.service.Stalled() != nil: // as on a primary that has lost its synchronous standby

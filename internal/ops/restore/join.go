@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/cart/store"
@@ -26,6 +27,7 @@ func (r *restoration) join(ctx context.Context, c spill.Change) error {
 // restoration holds the state of one restore, which joins the carts of one store into another.
 type restoration struct {
 	from, into store.Store
+	database   *postgres.Store // into, if a backup is being restored into PostgreSQL
 	now        time.Time
 	log        *slog.Logger
 

@@ -25,9 +25,10 @@ type customerKeys struct {
 	backupUsed    bool   // the backup has a cart that is derived from its own key
 }
 
-func (t Target) customerKeys(ctx context.Context, from string, source store.Store) (k customerKeys, err error) {
-	if db, ok := source.(*postgres.Store); ok {
-		k.backup, k.storedText, err = usedKeyIn(ctx, db)
+// customerKeys finds the keys of the backup and of the target. source is nil unless the backup is a database.
+func (t Target) customerKeys(ctx context.Context, from string, source *postgres.Store) (k customerKeys, err error) {
+	if source != nil {
+		k.backup, k.storedText, err = usedKeyIn(ctx, source)
 		if err != nil {
 			return k, err
 		}
@@ -181,8 +182,8 @@ func usedKeyIn(ctx context.Context, db *postgres.Store) (key *rules.CustomerKey,
 // useTargetsStoredKey makes the restore move the backup's customer carts to the key in a target database, if that is
 // another key and has created the newest customer cart. The nodes made such a key if they served before the restore.
 func (r *restoration) useTargetsStoredKey(ctx context.Context) error {
-	db, ok := r.into.(*postgres.Store)
-	if !ok || r.keys.given || r.keys.backup == nil {
+	db := r.database
+	if db == nil || r.keys.given || r.keys.backup == nil {
 		return nil
 	}
 	key, _, err := usedKeyIn(ctx, db)
@@ -202,8 +203,8 @@ func (r *restoration) useTargetsStoredKey(ctx context.Context) error {
 // copyStoredKey copies the customer key from a source database to a target database, unless the target's own has created
 // carts. It reports whether the target has the source's key afterward.
 func (r *restoration) copyStoredKey(ctx context.Context, out io.Writer) (bool, error) {
-	db, ok := r.into.(*postgres.Store)
-	if !ok || r.keys.storedText == nil {
+	db := r.database
+	if db == nil || r.keys.storedText == nil {
 		return false, nil
 	}
 	key, text, err := usedKeyIn(ctx, db)

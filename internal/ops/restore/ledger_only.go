@@ -52,7 +52,9 @@ func restoreLedgerOnly(ctx context.Context, from string, into Target, out io.Wri
 	into.LedgerOnly = true
 	r := restoration{log: log}
 	if into.DatabaseURL != "" || sqlite.Exists(into.DataDir) {
-		r.into, _, err = into.open(ctx, log)
+		var target openStore
+		target, _, err = into.open(ctx, log)
+		r.into = target.Store
 		switch {
 		case errors.Is(err, sqlite.ErrInUse) && into.LedgerURL != "": // a ledger can be moved while the node runs
 			log.Info("not looking for sold lines in the carts, because a node is using the data directory")

@@ -46,15 +46,16 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	defer func() { err = errors.Join(err, target.Close()) }()
 	if lacksSpace {
 		name = from
-		source, err = target.(*throttledStore).OpenBackup(ctx, from)
+		source.local, err = target.local.OpenBackup(ctx, from)
 		if err != nil {
 			return err
 		}
+		source.Store = source.local
 		defer func() { err = errors.Join(err, source.Close()) }()
 	}
 	begin := time.Now()
-	r := restoration{from: source, into: target, now: begin, log: log}
-	r.keys, err = into.customerKeys(ctx, from, source)
+	r := restoration{from: source.Store, into: target.Store, database: target.database, now: begin, log: log}
+	r.keys, err = into.customerKeys(ctx, from, source.database)
 	if err != nil {
 		return err
 	}
@@ -75,8 +76,8 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if err := r.skippedError(name); err != nil {
 		return err
 	}
-	if db, ok := target.(*postgres.Store); ok {
-		err = acceptRestored(ctx, db, out)
+	if target.database != nil {
+		err = acceptRestored(ctx, target.database, out)
 	}
 	return cmp.Or(err, r.doubleSalesError())
 }
@@ -97,7 +98,7 @@ func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer
 		return err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	r := restoration{into: target, log: log}
+	r := restoration{into: target.Store, log: log}
 	for c, err := range spill.Read(from) {
 		if err == nil {
 			err = r.join(ctx, c)

@@ -10,7 +10,6 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
-	"cartd/cart/store"
 )
 
 // CheckSource returns an error if from is an invalid or unsupported URL, or is the target itself.
@@ -44,26 +43,26 @@ func isDatabaseURL(text string) bool {
 }
 
 // openBackup opens the source as a store, without modifying it. name identifies it in messages.
-func openBackup(ctx context.Context, from string, log *slog.Logger) (db store.Store, name string, err error) {
+func openBackup(ctx context.Context, from string, log *slog.Logger) (db openStore, name string, err error) {
 	if !isDatabaseURL(from) {
 		if isDump(from) {
-			return nil, "", fmt.Errorf("%s is a pg_dump archive; load it into a database with pg_restore, then restore from that database's URL", from)
+			return db, "", fmt.Errorf("%s is a pg_dump archive; load it into a database with pg_restore, then restore from that database's URL", from)
 		}
 		s, err := sqlite.OpenBackup(ctx, from)
 		if err != nil {
-			return nil, "", err
+			return db, "", err
 		}
-		return s, from, nil
+		return openStore{Store: s, local: s}, from, nil
 	}
 	name, err = postgres.Address(from)
 	if err != nil {
-		return nil, "", err
+		return db, "", err
 	}
 	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true, Logger: log.With("source", name)})
 	if err != nil {
-		return nil, "", fmt.Errorf("open the source: %w", err)
+		return db, "", fmt.Errorf("open the source: %w", err)
 	}
-	return s, name, nil
+	return openStore{Store: s, database: s}, name, nil
 }
 
 // isDump reports whether a file starts like a custom-format archive of pg_dump.

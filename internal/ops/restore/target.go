@@ -28,23 +28,30 @@ type Target struct {
 	DatabaseURLFile, LedgerURLFile string // the files that the URLs were read from, if any
 }
 
+// openStore is the source or the target of a restore, with the concrete store that it is.
+type openStore struct {
+	store.Store
+	database *postgres.Store // nil on SQLite
+	local    *sqlite.Store   // nil on PostgreSQL
+}
+
 // open opens the target's store for writing. name identifies it in messages.
-func (t Target) open(ctx context.Context, log *slog.Logger) (db store.Store, name string, err error) {
+func (t Target) open(ctx context.Context, log *slog.Logger) (db openStore, name string, err error) {
 	if t.DatabaseURL == "" {
 		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log})
 		if errors.Is(err, sqlite.ErrInUse) {
 			err = fmt.Errorf("a node is running; stop it first: %w", err)
 		}
 		if err != nil {
-			return nil, "", err
+			return db, "", err
 		}
-		return &throttledStore{s}, t.DataDir, nil
+		return openStore{Store: &throttledStore{s}, local: s}, t.DataDir, nil
 	}
 	s, name, err := t.OpenDatabase(ctx, log)
 	if err != nil {
-		return nil, "", err
+		return db, "", err
 	}
-	return s, name, nil
+	return openStore{Store: s, database: s}, name, nil
 }
 
 // OpenDatabase opens the target's database for writing. name is its address without the password.
