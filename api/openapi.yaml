@@ -392,7 +392,7 @@ paths:
 
         Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
         the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-        has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+        has made the price `adjustable`.
 
         A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
         the shopper removed concurrently.
@@ -528,7 +528,7 @@ paths:
 
         An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
         the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-        existing line, except with `--legacy-pricing`.
+        existing line.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'

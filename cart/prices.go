@@ -11,16 +11,15 @@ import (
 
 // pricing holds the [Options] that determine prices.
 type pricing struct {
-	catalog       func() *rules.Catalogue // never nil, but may return nil
-	live          LiveCatalog             // may be nil
-	unconsulted   rules.LiveListings      // nil if live is
-	scope         func(sku string) bool   // may be nil
-	keepPrices    bool
-	legacyPricing bool
+	catalog     func() *rules.Catalogue // never nil, but may return nil
+	live        LiveCatalog             // may be nil
+	unconsulted rules.LiveListings      // nil if live is
+	scope       func(sku string) bool   // may be nil
+	keepPrices  bool
 }
 
 func newPricing(o Options) pricing {
-	p := pricing{catalog: o.Catalogue, live: o.LiveCatalog, scope: o.ShopScope, keepPrices: o.KeepPrices, legacyPricing: o.LegacyPricing}
+	p := pricing{catalog: o.Catalogue, live: o.LiveCatalog, scope: o.ShopScope, keepPrices: o.KeepPrices}
 	if p.catalog == nil {
 		p.catalog = func() *rules.Catalogue { return nil }
 	}

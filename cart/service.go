@@ -61,8 +61,6 @@ type Options struct {
 	ShopScope func(sku string) bool
 	// KeepPrices makes quotes and checkouts use the prices that the cart has. Only the catalog's sales limits apply.
 	KeepPrices bool
-	// LegacyPricing selects the earlier price rules; see [rules.Editor].
-	LegacyPricing bool
 
 	Now       func() time.Time     // the wall clock; [time.Now] if nil
 	Elapsed   func() time.Duration // monotonic time since any fixed moment; the system's if nil

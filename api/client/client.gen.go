@@ -2067,7 +2067,7 @@ type ClientInterface interface {
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+	// has made the price `adjustable`.
 	//
 	// A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 	// the shopper removed concurrently.
@@ -2087,7 +2087,7 @@ type ClientInterface interface {
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+	// has made the price `adjustable`.
 	//
 	// A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 	// the shopper removed concurrently.
@@ -2104,7 +2104,7 @@ type ClientInterface interface {
 	//
 	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-	// existing line, except with `--legacy-pricing`.
+	// existing line.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -2118,7 +2118,7 @@ type ClientInterface interface {
 	//
 	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-	// existing line, except with `--legacy-pricing`.
+	// existing line.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -2736,7 +2736,7 @@ func (c *Client) RemoveLineItem(ctx context.Context, cartID CartID, lineItemID L
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+// has made the price `adjustable`.
 //
 // A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 // the shopper removed concurrently.
@@ -2766,7 +2766,7 @@ func (c *Client) UpdateLineItemWithBody(ctx context.Context, cartID CartID, line
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+// has made the price `adjustable`.
 //
 // A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 // the shopper removed concurrently.
@@ -2793,7 +2793,7 @@ func (c *Client) UpdateLineItem(ctx context.Context, cartID CartID, lineItemID L
 //
 // An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 // the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-// existing line, except with `--legacy-pricing`.
+// existing line.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2817,7 +2817,7 @@ func (c *Client) ApplyOperationsWithBody(ctx context.Context, cartID CartID, con
 //
 // An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 // the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-// existing line, except with `--legacy-pricing`.
+// existing line.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -4686,7 +4686,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+	// has made the price `adjustable`.
 	//
 	// A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 	// the shopper removed concurrently.
@@ -4706,7 +4706,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 	// the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-	// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+	// has made the price `adjustable`.
 	//
 	// A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 	// the shopper removed concurrently.
@@ -4723,7 +4723,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-	// existing line, except with `--legacy-pricing`.
+	// existing line.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -4737,7 +4737,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-	// existing line, except with `--legacy-pricing`.
+	// existing line.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -5911,7 +5911,7 @@ func (c *ClientWithResponses) RemoveLineItemWithResponse(ctx context.Context, ca
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+// has made the price `adjustable`.
 //
 // A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 // the shopper removed concurrently.
@@ -5937,7 +5937,7 @@ func (c *ClientWithResponses) UpdateLineItemWithBodyWithResponse(ctx context.Con
 //
 // Setting a quantity keeps the line's price. A quantity can always be decreased. A shopper can increase it only if
 // the product is still for sale, within its quantity rules, and only if your back end has not priced the line or
-// has made the price `adjustable`. With `--legacy-pricing`, shoppers can increase all lines that a back end priced.
+// has made the price `adjustable`.
 //
 // A `storefront` key can send `unit_price` alone. That changes no quantity, so it cannot bring back a line that
 // the shopper removed concurrently.
@@ -5960,7 +5960,7 @@ func (c *ClientWithResponses) UpdateLineItemWithResponse(ctx context.Context, ca
 //
 // An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 // the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-// existing line, except with `--legacy-pricing`.
+// existing line.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -5980,7 +5980,7 @@ func (c *ClientWithResponses) ApplyOperationsWithBodyWithResponse(ctx context.Co
 //
 // An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
 // the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing. `set` keeps the price of an
-// existing line, except with `--legacy-pricing`.
+// existing line.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

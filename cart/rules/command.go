@@ -132,7 +132,7 @@ func (c Set) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 		return nil, errLineNotFound
 	}
 	d := e.event.Assign(e.state, key, c.Quantity)
-	return d, e.writeLineDetails(d, key, c.Details, present, e.LegacyPricing && !c.Line.Required)
+	return d, e.writeLineDetails(d, key, c.Details, present, false)
 }
 
 func (c Remove) apply(e *edit, key string, present bool) (*crdt.Delta, error) {

@@ -15,10 +15,6 @@ type Editor struct {
 	Live      LiveListings // the shop's endpoint, which takes precedence over Catalogue; may be nil
 	Trusted   bool         // the caller is a back end, which may set its own prices and add products not in the catalog
 
-	// LegacyPricing restores two older rules: shoppers may raise the quantity of a line priced by a back
-	// end, and a [Set] updates an existing line to the catalog's price unless the line is [LineRef.Required].
-	LegacyPricing bool
-
 	Clock func() time.Time // source of event timestamps
 	Now   Moment           // the time used for expiry decisions
 

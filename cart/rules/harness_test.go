@@ -19,8 +19,6 @@ type shop struct {
 	Catalogue func() *Catalogue
 	Now       func() time.Time
 	Wire      func() uint64
-
-	LegacyPricing bool
 }
 
 // client edits one cart and holds its state.
@@ -59,7 +57,7 @@ func (c *client) editor() Editor {
 	if c.shop.Catalogue != nil {
 		e.Catalogue = c.shop.Catalogue()
 	}
-	e.Now.Time, e.LegacyPricing = e.Clock(), c.shop.LegacyPricing
+	e.Now.Time = e.Clock()
 	return e
 }
 

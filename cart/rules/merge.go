@@ -203,8 +203,7 @@ func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 
 // settlePrice overrides last-writer-wins for the price of a line that has units in both carts. If neither price is a
 // back end's and they differ, the line gets the price in the products file, if there is one. A fixed price is dropped if
-// the other cart contributes a shopper's units, and an adjustable one extends to them. Under LegacyPricing, a back end's
-// price is like any other write.
+// the other cart contributes a shopper's units, and an adjustable one extends to them.
 func (m *merger) settlePrice(d *crdt.Delta, customer, guest *crdt.Line) {
 	switch fixedInCustomer, fixedInGuest := fixedPrice(customer.Registers), fixedPrice(guest.Registers); {
 	case !pricedByBackEnd(customer.Registers) && !pricedByBackEnd(guest.Registers):
@@ -213,7 +212,6 @@ func (m *merger) settlePrice(d *crdt.Delta, customer, guest *crdt.Line) {
 		if b, _ := guest.Registers.Get(registerPrice); a != b {
 			m.takeCatalogPrice(d, customer, guest)
 		}
-	case m.by.LegacyPricing: // shoppers may raise such a line anyway
 	case fixedInCustomer && fixedInGuest, adjustable(customer.Registers) && adjustable(guest.Registers):
 	case fixedInCustomer:
 		m.dropBackEndPrice(d, customer, guest)

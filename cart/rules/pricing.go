@@ -105,11 +105,10 @@ func fixedPrice(line crdt.Registers) bool { return pricedByBackEnd(line) && !adj
 // observeUncovered prevents a shopper's removal or decrement d from increasing the quantity of a line with a fixed
 // price. That can happen under a context, if d cancels only an entry that keeps the quantity low: the later of two
 // sets, or a decrement. For each such line, it makes the current event observe all of the line's entries. It reports
-// whether it found one, in which case the caller must recompute d. It does nothing under LegacyPricing.
+// whether it found one, in which case the caller must recompute d.
 func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
-	exempt := e.Trusted || e.LegacyPricing
 	cancelsUnderContext := e.event.Narrowed && len(d.Cancelled) > 0
-	if exempt || !cancelsUnderContext {
+	if e.Trusted || !cancelsUnderContext {
 		return false
 	}
 	if _, decrements := c.(Decrement); !decrements && !removes(c) {
@@ -136,8 +135,8 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 
 // checkForSale returns an error if the change from before to e.state gave a shopper more units of a line with a fixed
 // price, more units of a product that is not for sale, or a higher quantity that the catalog does not allow.
-// LegacyPricing allows the first, and a back end may do all three. It compares the resulting quantities, because under a
-// stale context a set adds to the units that it has not seen.
+// A back end may do all three. It compares the resulting quantities, because under a stale context a set adds to the units
+// that it has not seen.
 func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	if e.Trusted {
 		return nil
@@ -147,8 +146,8 @@ func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 		return nil
 	}
 	own := had > 0 && pricedByBackEnd(before.Line(key).Registers)
-	if own && !e.LegacyPricing && fixedPrice(before.Line(key).Registers) {
-		return invalid("/quantity", "the shop set this line's price, so only the shop can raise its quantity, unless cartd runs with --legacy-pricing")
+	if own && fixedPrice(before.Line(key).Registers) {
+		return invalid("/quantity", "the shop set this line's price, so only the shop can raise its quantity")
 	}
 	currency := CurrencyOf(e.state)
 	p := e.catalogs().product(currency, key)

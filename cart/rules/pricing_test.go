@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -128,42 +127,4 @@ func TestRemovalUncoversNoGifts(t *testing.T) {
 		c.request(Request{Context: seen, Steps: stepsOf([]Command{removal})})
 		c.want("B=1")
 	}
-}
-
-func TestLegacyPricingLetsShoppersRaiseALine(t *testing.T) {
-	for _, catalog := range []func() *Catalogue{nil, selling(t, map[string]int64{"A": 100}), selling(t, nil)} {
-		inPath := LineRef{ID: lineIDOf("A"), Required: true}
-		for _, raise := range []Command{Set{Line: inPath, Quantity: 2}, Add{Line: inPath, Quantity: 1}} {
-			c := create(t, shop{Catalogue: catalog})
-			c.backEnd(addAt("A", 1, 150))
-			if detail := c.rejection(Invalid, raise).Detail; !strings.Contains(detail, "--legacy-pricing") {
-				t.Errorf("the error does not name the setting: %s", detail)
-			}
-			c.shop.LegacyPricing = true
-			c.do(raise)
-			c.want("A=2")
-			c.wantPrice("A", 150)
-		}
-	}
-}
-
-func TestLegacyPricingOfSet(t *testing.T) {
-	for want, lines := range map[int64][]LineRef{120: {bySKU("A"), byID("A")}, 100: {{ID: lineIDOf("A"), Required: true}}} {
-		for _, line := range lines {
-			c := create(t, shop{Catalogue: selling(t, map[string]int64{"A": 100}), LegacyPricing: true}, addN("A", 1))
-			c.shop.Catalogue = selling(t, map[string]int64{"A": 120})
-			c.do(Set{Line: line, Quantity: 2})
-			c.wantPrice("A", want)
-			c.wantRejected(Invalid, setN("UNLISTED", 1))
-		}
-	}
-}
-
-func TestLegacyPricingKeepsABackEndPriceAtLogin(t *testing.T) {
-	guest, customer, _ := beforeLogin(t)
-	customer.shop.LegacyPricing = true
-	customer.backEnd(addAt("A", 1, 150))
-	guest.do(addN("A", 1))
-	customer.merge(guest)
-	customer.wantPrice("A", 150)
 }

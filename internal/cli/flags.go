@@ -128,7 +128,6 @@ func (c *config) node() node.Config {
 		Catalog:          c.access.catalog.source(),
 		ProductsFallback: c.access.catalog.fallback,
 		KeepPrices:       c.access.catalog.keepPrices,
-		LegacyPricing:    c.access.catalog.legacyPricing,
 		Shop:             c.shop.Shop,
 		Agents:           c.agents.Agents,
 		Customers:        c.customers.Customers,
@@ -217,7 +216,7 @@ func ParseServeFlags(args, environ []string) (node.Config, error) {
 }
 
 // ServeFlagGroups returns the groups in which both --help and docs/configuration.md list the flags of cartd serve. Every
-// flag is in exactly one group.
+// flag that is not hidden is in exactly one group.
 func ServeFlagGroups() []program.FlagGroup {
 	return []program.FlagGroup{
 		{Title: "Getting started", Flags: []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
@@ -239,7 +238,7 @@ func ServeFlagGroups() []program.FlagGroup {
 		{Title: "Products and prices", Flags: []string{
 			"catalog-url", "quote-url", "quote-timeout", "quote-concurrency", "products-currency", "products-columns", "products-timezone",
 			"products-encoding", "products-derive-sku", "products-zero-is-free", "products-stock", "products-shrink-ok", "products-fallback",
-			"catalog", "keep-prices", "legacy-pricing",
+			"catalog", "keep-prices",
 		}},
 		{Title: "Customers", Flags: []string{
 			"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider",

@@ -21,7 +21,7 @@ func TestEveryServeFlagIsInOneGroup(t *testing.T) {
 		}
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if got := groups[f.Name]; len(got) != 1 {
+		if got := groups[f.Name]; len(got) != 1 && !f.Hidden {
 			t.Errorf("--%s is in the groups %q, want exactly one; edit ServeFlagGroups", f.Name, got)
 		}
 	})

@@ -149,11 +149,19 @@ func (c *catalogConfig) flags(f *pflag.FlagSet) {
 		"if --"+productsFlag+" is invalid or unreadable at startup, use the last accepted file, of which --"+dataDirFlag+" keeps a copy")
 	f.BoolVar(&c.keepPrices, "keep-prices", false,
 		"open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
-	f.BoolVar(&c.legacyPricing, "legacy-pricing", false,
-		"use the older price rules: "+
-			"shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
 	c.readingFlags(f)
+
+	// Release 0.11.0 documents this flag, so settings may have it with the value false. Only true is an error.
+	f.BoolVar(&c.legacyPricing, legacyPricingFlag, false, "")
+	f.Lookup(legacyPricingFlag).Hidden = true
 }
+
+const legacyPricingFlag = "legacy-pricing"
+
+var errLegacyPricing = errors.New("--legacy-pricing is set, but its rules were removed, because they let a shopper multiply a gift; " +
+	"on 0.11.0, mark the new and existing lines that shoppers may raise as adjustable, " +
+	"replace each set operation that refreshed a price, and then remove the flag or CARTD_LEGACY_PRICING; " +
+	"see docs/upgrading.md#from-0110")
 
 // readingFlags declares the flags that determine how the file is read.
 func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
@@ -175,6 +183,8 @@ func (c *catalogConfig) check() error {
 	hasCurrencyOrShrink := c.currency != "" || c.shrinkOK
 	hasReadingFlags := c.columns.String() != "" || c.timezone != "" || c.deriveSKU
 	switch _, known := rules.Decimals(c.currency); {
+	case c.legacyPricing:
+		return errLegacyPricing
 	case c.products != "" && c.catalog != "":
 		return fmt.Errorf("--%s and --%s both name a products file; set only one of them", productsFlag, catalogFlag)
 	case c.currency != "" && !known:

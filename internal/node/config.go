@@ -47,8 +47,7 @@ type Config struct {
 	Catalog          reload.CatalogSource
 	ProductsFallback bool // start with the last accepted products if the file cannot be loaded
 
-	KeepPrices    bool // checkouts take only sales limits from the catalog
-	LegacyPricing bool // the price rules of 0.1.0 apply
+	KeepPrices bool // checkouts take only sales limits from the catalog
 
 	Shop      Shop
 	Agents    Agents

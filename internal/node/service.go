@@ -20,7 +20,7 @@ import (
 func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
-	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
+	o.KeepPrices = c.KeepPrices
 	o.AuditRate, o.FullIndex = cmp.Or(c.AuditRate, -1), c.FullIndex
 	if c.DatabaseURL != "" {
 		o.Shared, o.DatabaseLag = true, c.DatabaseLag

@@ -66,7 +66,7 @@ func (n *Node) sharedSettings(doc *status.Document) []sharedSetting {
 		{"catalog-url", perRegion | concealed, c.Shop.setting(c.Shop.CatalogURL)},
 		{"quote-url", perRegion | concealed, c.Shop.setting(c.Shop.QuoteURL)},
 		{"keep-prices", everywhere, c.KeepPrices},
-		{"legacy-pricing", everywhere, c.LegacyPricing},
+		{"legacy-pricing", everywhere, false}, // so that status notes a node of 0.11.0 that still has the flag
 
 		{"customer-key", everywhere, cmp.Or(doc.Customers, new(status.Customers)).Key},
 		{"jwt-issuer", everywhere | concealed, n.tokenSetting(func(s jwtauth.Settings) string { return s.Issuer })},

@@ -114,7 +114,7 @@ func TestSettingsCoverEveryFlag(t *testing.T) {
 	for _, s := range n.sharedSettings(n.Status()) {
 		listed = append(listed, s.flag)
 	}
-	flags := make(map[string]bool)
+	flags := map[string]bool{"legacy-pricing": true} // hidden, but 0.11.0 compares it
 	for _, row := range regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| `CARTD_").FindAllSubmatch(reference, -1) {
 		flags[strings.TrimSuffix(string(row[1]), "-file")] = true
 	}

@@ -31,13 +31,13 @@ func TestPriceSettings(t *testing.T) {
 	p.Operate(c, "add", "MUG", 1)
 	p.Terminate()
 
-	p = start("15.00", "--keep-prices", "--legacy-pricing")
+	p = start("15.00", "--keep-prices")
 	want(p.OfferAll(c.Path()), http.StatusCreated, 1400)
-	want(p.Operate(c, "set", "MUG", 1), http.StatusOK, 1500)
+	want(p.Operate(c, "set", "MUG", 1), http.StatusOK, 1400)
 	p.Terminate()
 
 	p = start("16.00")
-	want(p.Operate(c, "set", "MUG", 1), http.StatusOK, 1500)
+	want(p.Operate(c, "set", "MUG", 1), http.StatusOK, 1400)
 	want(p.OfferAll(c.Path()), http.StatusConflict, 1600)
 	want(p.OfferAll(c.Path()), http.StatusCreated, 1600)
 }
