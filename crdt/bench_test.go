@@ -70,34 +70,16 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestJoinAllocatesNothing checks that a reused Joiner does not allocate.
-func TestJoinAllocatesNothing(t *testing.T) {
-	a, b := diverged(t, 5)
-	var j Joiner
-	if n := testing.AllocsPerRun(100, func() { j.Join(a, b) }); n > 0 {
-		t.Errorf("got %v allocations per join, want 0", n)
-	}
-}
-
-// BenchmarkJoin uses a Joiner on two carts of ten priced lines, of which some or all differ.
+// BenchmarkJoin joins two carts of ten priced lines, of which some or all differ.
 func BenchmarkJoin(b *testing.B) {
 	for _, lines := range []int{1, 5} {
 		b.Run(fmt.Sprintf("differ=%d", 2*lines), func(b *testing.B) {
 			x, y := diverged(b, lines)
-			var j Joiner
 			b.ReportAllocs()
 			for b.Loop() {
-				j.Join(x, y)
+				Join(x, y)
 			}
 		})
-	}
-}
-
-func BenchmarkJoinState(b *testing.B) {
-	x, y := diverged(b, 1)
-	b.ReportAllocs()
-	for b.Loop() {
-		Join(x, y)
 	}
 }
 

@@ -117,7 +117,7 @@ func richDelta(t testing.TB) *Delta {
 	d := e.Assign(s, "SKU-0005", 2)
 	e.Write(d, "note", "x", false)
 	e.WriteLine(d, "SKU-0005", "price", "2", false)
-	e.Forget(s, d, e.At)
+	e.Forget(s, d, olderThan(e.At))
 	e = Event{Replica: 7, At: e.At + 1}
 	d = Merge(d, e.Insert(must(t, s, d), "code"))
 	if len(d.Cancelled) == 0 || len(d.Forgotten) == 0 || len(d.Members) == 0 || len(d.Operations) == 0 {

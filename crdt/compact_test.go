@@ -80,7 +80,7 @@ func (r *compactionRun) command(e Event) func(*State) *Delta {
 	}
 	return func(s *State) *Delta {
 		d := e.Reset(s, func(Register) bool { return false })
-		e.Forget(s, d, e.At)
+		e.Forget(s, d, olderThan(e.At))
 		return d
 	}
 }

@@ -46,7 +46,7 @@ func (d *Delta) mayKill(a *Delta) bool {
 // Join returns the smallest state that includes all events of a and b. It is commutative, associative and idempotent.
 func Join(a, b *State) *State {
 	var z Delta
-	z.merge(&Delta{State: *a}, &Delta{State: *b}, nil)
+	z.merge(&Delta{State: *a}, &Delta{State: *b})
 	return z.asState(a)
 }
 
@@ -65,7 +65,7 @@ func (s *State) Apply(d *Delta) (*State, error) {
 		}
 	}
 	var z Delta
-	z.merge(&Delta{State: *s}, d, nil)
+	z.merge(&Delta{State: *s}, d)
 	return z.asState(s), nil
 }
 
@@ -136,22 +136,6 @@ func (d *Delta) Newest() Timestamp {
 // on a and b, never on the current state of their authors.
 func Merge(a, b *Delta) *Delta {
 	z := new(Delta)
-	z.merge(a, b, nil)
+	z.merge(a, b)
 	return z
-}
-
-// Joiner joins states into storage that it reuses, to avoid allocations. The zero value is ready to use.
-type Joiner struct {
-	a, b, z Delta
-	lines   arena
-}
-
-// Join is like the function [Join], but the result is valid only until the next call, shares lines with a and b, and
-// does not support [State.Ordered].
-func (j *Joiner) Join(a, b *State) *State {
-	j.lines.used = 0
-	j.a, j.b = Delta{State: *a}, Delta{State: *b}
-	j.z.merge(&j.a, &j.b, &j.lines)
-	j.z.muted = j.z.Operations.muted(func(Dot) bool { return true })
-	return &j.z.State
 }

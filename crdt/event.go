@@ -278,14 +278,9 @@ func (e Event) register(d *Delta, name, value string, deleted bool) Register {
 }
 
 // Forget makes d, which e created from s, drop the records of old operations. An operation is dropped if at least one
-// of its records is spent and all are older than before. Its live aliases are canceled, because they would otherwise
+// of its records is spent and old returns true for all. Its live aliases are canceled, because they would otherwise
 // start to count.
-func (e Event) Forget(s *State, d *Delta, before Timestamp) {
-	e.ForgetWhere(s, d, func(o Operation) bool { return o.At < before })
-}
-
-// ForgetWhere is like [Event.Forget], but an operation is old if old returns true for all its records.
-func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
+func (e Event) Forget(s *State, d *Delta, old func(Operation) bool) {
 	if !slices.ContainsFunc(s.Operations, func(o Operation) bool { return o.Spent && old(o) }) {
 		return
 	}

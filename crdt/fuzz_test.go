@@ -38,7 +38,7 @@ func FuzzDecodeState(f *testing.F) {
 			tryApply(t, s, e.Decrement(s, l.Key, 1))
 		}
 		last := e.Clear(s)
-		e.Forget(s, last, s.Lifetime.Updated)
+		e.Forget(s, last, olderThan(s.Lifetime.Updated))
 		tryApply(t, s, last)
 	})
 }

@@ -73,12 +73,10 @@ func (h *history) drawDeltas(t *rapid.T, n int) []*Delta {
 
 func equal(a, b *State) bool { return bytes.Equal(AppendState(nil, a), AppendState(nil, b)) }
 
-// TestJoinLaws checks that Join is commutative, associative, idempotent and an upper bound, and that Joiner and Apply
-// agree with it.
+// TestJoinLaws checks that Join is commutative, associative, idempotent and an upper bound, and that Apply agrees with it.
 func TestJoinLaws(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
-		var j Joiner
 		for range 5 {
 			a, b, c := h.drawState(t, "a"), h.drawState(t, "b"), h.drawState(t, "c")
 			images := [][]byte{AppendState(nil, a), AppendState(nil, b), AppendState(nil, c)}
@@ -94,14 +92,6 @@ func TestJoinLaws(t *testing.T) {
 				t.Fatal("(a ∪ b) ∪ b ≠ a ∪ b")
 			case !ab.Erased && !(ab.VV.Descends(a.VV) && ab.VV.Descends(b.VV)):
 				t.Fatal("the join has lost events")
-			case !equal(j.Join(a, b), ab), !equal(j.Join(ab, c), Join(ab, c)), !equal(j.Join(a, b), ab):
-				t.Fatal("Joiner and Join disagree")
-			}
-			joined := j.Join(a, b)
-			for _, l := range joined.Lines {
-				if joined.Quantity(l) != ab.Quantity(ab.Line(l.Key)) {
-					t.Fatalf("Joiner shows %d of %s, Join %d", joined.Quantity(l), l.Key, ab.Quantity(ab.Line(l.Key)))
-				}
 			}
 			applied, err := a.Apply(&Delta{State: *b})
 			if err != nil || !equal(applied, ab) {
@@ -233,11 +223,9 @@ func TestErased(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var j Joiner
 	for what, s := range map[string]*State{
 		"full ∪ erased":         Join(full, erased),
 		"erased ∪ full":         Join(erased, full),
-		"by Joiner":             j.Join(full, erased),
 		"by a delta":            byDelta,
 		"a delta after erasure": stays,
 		"by a merged delta":     merged,
@@ -249,9 +237,10 @@ func TestErased(t *testing.T) {
 			t.Errorf("%s: shows %s", what, l.Key)
 		}
 	}
-	if s := j.Join(full, full); !equal(s, full) {
-		t.Errorf("a Joiner that joined an erased state gives %+v", s)
-	}
+}
+
+func olderThan(at Timestamp) func(Operation) bool {
+	return func(o Operation) bool { return o.At < at }
 }
 
 // TestForget checks that forgetting an operation drops its records and cancels its live aliases, and that late deltas
@@ -290,12 +279,12 @@ func TestForget(t *testing.T) {
 	// The second alias is not older than the cutoff, so nothing is forgotten yet.
 	e := Event{Replica: 1, At: 40}
 	young := e.Add(r1, "B", 1)
-	e.Forget(r1, young, 20)
+	e.Forget(r1, young, olderThan(20))
 	if len(young.Forgotten) > 0 {
 		t.Fatalf("forgets %v", young.Forgotten)
 	}
 	forget := e.Add(r1, "B", 1)
-	e.Forget(r1, forget, 21)
+	e.Forget(r1, forget, olderThan(21))
 	issue(&r1, forget)
 	if len(r1.Operations) > 0 || len(r1.Line("A").Counter) > 0 {
 		t.Fatalf("%+v and %+v are left", r1.Operations, r1.Line("A").Counter)

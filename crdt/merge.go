@@ -15,32 +15,28 @@ func (d *Delta) asState(prev *State) *State {
 	return &s
 }
 
-// merge sets z to the merge of a and b, reusing z's slices. New lines come from the arena lines, which may be nil.
-func (z *Delta) merge(a, b *Delta, lines *arena) {
+// merge sets z, which must be the zero Delta, to the merge of a and b.
+func (z *Delta) merge(a, b *Delta) {
 	if a.Erased || b.Erased {
-		*z = Delta{State: State{Erased: true}}
+		z.Erased = true
 		return
 	}
 	if a.VV.Cutoff() != 0 || b.VV.Cutoff() != 0 {
 		keptA, keptB := a.without(b), b.without(a)
 		a, b = &keptA, &keptB
 	}
-	m := merger{a: a, b: b, lines: lines}
-	if z.VV == nil {
-		z.VV = make(VV, 0, max(len(a.VV), len(b.VV)))
-	}
+	m := merger{a: a, b: b}
 	m.aKills, m.bKills = a.mayKill(b), b.mayKill(a)
-	z.Base, z.VV = uniteSpans(z.Base[:0], z.VV[:0], a.Base, a.VV, b.Base, b.VV)
+	z.Base, z.VV = uniteSpans(nil, make(VV, 0, max(len(a.VV), len(b.VV))), a.Base, a.VV, b.Base, b.VV)
 	m.base = z.Base
 
-	z.Lines = m.mergeLines(z.Lines[:0])
-	z.Members = m.mergeMembers(z.Members[:0])
-	z.Registers = m.mergeRegisters(z.Registers[:0], a.Registers, b.Registers)
-	z.Operations = m.mergeOperations(z.Operations[:0])
+	z.Lines = m.mergeLines()
+	z.Members = m.mergeMembers()
+	z.Registers = mergeRegisters(a.Registers, b.Registers)
+	z.Operations = m.mergeOperations()
 	z.Lifetime, z.Horizon = a.Lifetime.join(b.Lifetime), max(a.Horizon, b.Horizon)
-	z.Cancelled = z.Cancelled[:0].union(a.Cancelled, b.Cancelled)
-	z.Forgotten = z.Forgotten[:0].union(a.Forgotten, b.Forgotten)
-	z.Erased = false
+	z.Cancelled = z.Cancelled.union(a.Cancelled, b.Cancelled)
+	z.Forgotten = z.Forgotten.union(a.Forgotten, b.Forgotten)
 }
 
 // merger merges the contents of two deltas. With A and B as their sets of live dots, the result keeps
@@ -52,7 +48,6 @@ type merger struct {
 	a, b           *Delta
 	aKills, bKills bool // whether that side may remove entries of the other
 	base           VV
-	lines          *arena
 }
 
 func (m *merger) belowBase(d Dot) bool { return len(m.base) > 0 && m.base.Has(d) }
@@ -96,9 +91,9 @@ func mergeDotted[S ~[]E, E dotted](m *merger, z, a, b S) S {
 	return z
 }
 
-func (m *merger) mergeLines(z []*Line) []*Line {
+func (m *merger) mergeLines() (z []*Line) {
 	a, b := m.a.Lines, m.b.Lines
-	if cap(z) < max(len(a), len(b)) {
+	if len(a) > 0 || len(b) > 0 {
 		z = make([]*Line, 0, max(len(a), len(b))+min(len(b), 1))
 	}
 	for len(a) > 0 && len(b) > 0 {
@@ -146,11 +141,11 @@ func (m *merger) mergeLine(a, b *Line) *Line {
 	if len(m.base) == 0 && a.same(b) {
 		return a
 	}
-	z := m.lines.new()
+	z := new(Line)
 	z.Key, z.Floor = a.Key, a.Floor
 	z.First = minNonzero(a.First, b.First)
-	z.Counter = mergeDotted(m, slices.Grow(z.Counter[:0], len(a.Counter)+len(b.Counter)), a.Counter, b.Counter)
-	z.Registers = m.mergeRegisters(z.Registers[:0], a.Registers, b.Registers)
+	z.Counter = mergeDotted(m, slices.Grow(z.Counter, len(a.Counter)+len(b.Counter)), a.Counter, b.Counter)
+	z.Registers = mergeRegisters(a.Registers, b.Registers)
 	return z
 }
 
@@ -191,39 +186,38 @@ func (m *merger) keepLine(l *Line, kills bool, keep func(Dot) bool) *Line {
 	if kept == len(l.Counter) {
 		return l
 	}
-	z := m.lines.new()
+	z := new(Line)
 	z.Key = l.Key
 	z.First = l.First
 	z.Floor = l.Floor
-	z.Counter = z.Counter[:0]
 	for i := range l.Counter {
 		if keep(l.Counter[i].Dot) {
 			z.Counter = append(z.Counter, l.Counter[i])
 		}
 	}
-	z.Registers = m.mergeRegisters(z.Registers[:0], l.Registers, nil)
+	z.Registers = l.Registers
 	return z
 }
 
 // canShareA reports whether the content that only a has survives unchanged, and its slices may be shared with the
 // result.
-func (m *merger) canShareA() bool { return m.lines == nil && !m.bKills && len(m.base) == 0 }
+func (m *merger) canShareA() bool { return !m.bKills && len(m.base) == 0 }
 
-func (m *merger) mergeMembers(z Set) Set {
+func (m *merger) mergeMembers() Set {
 	if len(m.b.Members) == 0 && m.canShareA() {
 		return m.a.Members
 	}
-	return mergeDotted(m, z, m.a.Members, m.b.Members)
+	return mergeDotted(m, nil, m.a.Members, m.b.Members)
 }
 
-func (m *merger) mergeRegisters(z, a, b Registers) Registers {
-	if len(b) == 0 && m.lines == nil {
+func mergeRegisters(a, b Registers) (z Registers) {
+	if len(b) == 0 {
 		return a
 	}
 	return z.join(a, b)
 }
 
-func (m *merger) mergeOperations(z Operations) Operations {
+func (m *merger) mergeOperations() (z Operations) {
 	a, b := m.a.Operations, m.b.Operations
 	if len(m.a.Forgotten) == 0 && len(m.b.Forgotten) == 0 && m.canShareA() {
 		return insertOperations(a, b)
@@ -274,21 +268,4 @@ func insertOperations(a, b Operations) Operations {
 		a = a[i:]
 	}
 	return append(z, a...)
-}
-
-// arena is a pool of lines, which are reused after used is reset to 0. A nil arena allocates each line.
-type arena struct {
-	lines []*Line
-	used  int
-}
-
-func (a *arena) new() *Line {
-	if a == nil {
-		return new(Line)
-	}
-	if a.used == len(a.lines) {
-		a.lines = append(a.lines, new(Line))
-	}
-	a.used++
-	return a.lines[a.used-1]
 }

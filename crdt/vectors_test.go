@@ -140,7 +140,7 @@ func (p *production) command(c command) (Dot, bool) {
 		}
 	}
 	if c.forget != 0 {
-		e.Forget(s, d, c.forget)
+		e.Forget(s, d, olderThan(c.forget))
 	}
 	next, err := s.Apply(d)
 	if err != nil {
@@ -197,12 +197,7 @@ func (p *production) deliver(events []string, to string) bool {
 func (p *production) join(from, to string) {
 	p.t.Helper()
 	a, b := p.states[to], p.decodeState(AppendState(nil, p.states[from]))
-	z := Join(a, b)
-	var j Joiner
-	if got := AppendState(nil, j.Join(a, b)); !bytes.Equal(got, AppendState(nil, z)) {
-		p.t.Fatalf("Joiner and Join disagree")
-	}
-	p.states[to] = z
+	p.states[to] = Join(a, b)
 }
 
 func (p *production) restart(at string, id ReplicaID) {

@@ -123,7 +123,7 @@ func (e *edit) forget(event crdt.Event, d *crdt.Delta) {
 	ahead := ago(-RetryWindow - time.Hour)
 	early := func(o crdt.Operation) bool { return o.At > ahead || hasGeneratedKey(o) && o.At < generatedCutoff }
 	surplus := surplusOf(e.from.Operations, early)
-	event.ForgetWhere(e.from, d, func(o crdt.Operation) bool {
+	event.Forget(e.from, d, func(o crdt.Operation) bool {
 		at := o.At + crdt.Timestamp(kindOf(o))
 		if at < old && at < crdt.TimestampAt(e.Now.since(at, RetryWindow).Add(-RetryWindow)) {
 			return true

@@ -91,7 +91,7 @@ func (h *history) change(t *rapid.T) {
 		d = e.Add(a.state, line, n)
 	case 15:
 		d = e.Touch(a.state)
-		e.Forget(a.state, d, e.At)
+		e.Forget(a.state, d, func(o crdt.Operation) bool { return o.At < e.At })
 	case 16:
 		d = &crdt.Delta{State: crdt.State{Erased: true}}
 	}
