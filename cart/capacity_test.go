@@ -120,7 +120,7 @@ func TestFullNodeServesAllButEdits(t *testing.T) {
 			return err
 		},
 		"ClearSale": func(t *testing.T, c, _ *client) error {
-			_, sold, err := rules.OfferOf(c.read(), c.contextOf(c.read()), true)
+			_, sold, err := new(rules.View).ReadOffer(c.id, c.read(), c.contextOf(c.read()), true, rules.DefaultLimits)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -56,7 +56,7 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	if err := s.checkSelection(q.Selection); err != nil {
 		return Opened{}, err
 	}
-	opening := s.quotes.OpenLines(q.Cart, q.Access, q.Selection)
+	opening := s.quotes.Open(q.Cart, q.Access, q.Selection)
 	opened, err := s.openOffer(ctx, q, opening)
 	err = withReview(ctx, opening, err)
 	if err != nil || !opened.Replayed {

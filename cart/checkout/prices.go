@@ -41,7 +41,7 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 	if err := s.checkTerms(q, d); err != nil {
 		return err
 	}
-	result, private, err := opening.PriceWith(ctx, d.state, &d.view, quote.Response{Adjustments: q.Adjustments, Holds: q.Holds})
+	result, private, err := opening.Price(ctx, d.state, &d.view, quote.Response{Adjustments: q.Adjustments, Holds: q.Holds})
 	if result.Total != nil && s.needsExpectation(q, d) { // a quote without a total gives the shopper nothing to send
 		return errTotalRequired
 	}

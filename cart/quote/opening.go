@@ -14,13 +14,9 @@ type Opening struct {
 	quote   *Quote // the result of Price, if the offer was all that Review would quote
 }
 
-// Open returns the Opening for a request that is authorized for the cart id.
-func (s *Service) Open(id rules.ID, a cart.Access) *Opening {
-	return s.OpenLines(id, a, nil)
-}
-
-// OpenLines is like [Service.Open], for a checkout of only the given lines. Nil stands for the whole cart.
-func (s *Service) OpenLines(id rules.ID, a cart.Access, lines []rules.LineID) *Opening {
+// Open returns the Opening for a request that is authorized for the cart id. The checkout covers the given lines, or the
+// whole cart if lines is nil.
+func (s *Service) Open(id rules.ID, a cart.Access, lines []rules.LineID) *Opening {
 	return &Opening{request: request{service: s, id: id, access: a, lines: lines, prices: s.pricer.Prices()}}
 }
 
@@ -34,18 +30,13 @@ var (
 
 // Price returns the quote for exactly offer, a view from [rules.View.ReadOffer] of the cart in state, and the shop's
 // private metadata. If there is no quote endpoint for the offer, the quote has the adjustments in own, which must have
-// passed [Response.Check]. The quote's ID leaves those out, so that it is the one that [Service.Quote] returned.
+// passed [Response.Check]. The quote's ID leaves those out, so that it is the one that [Service.Quote] returned. The holds
+// in own are added to the quote, and its other fields are ignored.
 //
 // The error's reason is [Unavailable] if the shop does not respond, and [rules.CheckoutConflict] if the catalog
 // disagrees with the offer or the quote has a [Quote.Blocker]. In the last case Price also returns the quote. It never
 // changes the cart.
-func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.View, own []Adjustment) (Quote, []rules.Pair, error) {
-	return o.PriceWith(ctx, state, offer, Response{Adjustments: own})
-}
-
-// PriceWith is like [Opening.Price] for the adjustments in own, and adds the holds in own to the quote. It ignores the other
-// fields of own.
-func (o *Opening) PriceWith(ctx context.Context, state *rules.State, offer *rules.View, own Response) (Quote, []rules.Pair, error) {
+func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.View, own Response) (Quote, []rules.Pair, error) {
 	s := o.request.service
 	ctx, span := s.begin(cart.ForCheckout(ctx), Checkout)
 	defer span.End()

@@ -77,9 +77,6 @@ func New(o Options) *Service {
 	return s
 }
 
-// HasShop reports whether there is a quote endpoint.
-func (s *Service) HasShop() bool { return s.shop != nil }
-
 // Asks reports whether the quote of a cart comes from the shop's quote endpoint.
 func (s *Service) Asks(state *rules.State) bool { return s.shop != nil && s.pricer.InShopScope(state) }
 

@@ -119,7 +119,7 @@ func TestCheckoutAcrossACompaction(t *testing.T) {
 	if err != nil || !seen.SeenBy(c.state) {
 		t.Fatalf("the cart has not caught up with its own context: %v", err)
 	}
-	offer, claim, err := OfferOf(c.state, seen, false)
+	offer, claim, err := readOffer(c.state, seen, false)
 	if err != nil || len(offer.Lines) != 1 {
 		t.Fatalf("got the offer %+v, %v; want the old line", offer, err)
 	}

@@ -60,18 +60,13 @@ func CheckOrderID(id string) error {
 	return nil
 }
 
-// OfferOf returns the cart as it was shown under context c, and the claim that selling it removes from the cart. Units
-// and discount codes added later are left out. s must contain all events of c.
+// ReadOffer returns the cart as it was shown under context c, and the claim that selling it removes from the cart. Units
+// and discount codes added later are left out. s must contain all events of c. ReadOffer also fills v with the view of the
+// offer. The offer shares memory with v, so v must not be refilled.
 //
 // It returns an [Invalid] error if the cart was shown empty, and a [CheckoutConflict] error if a shown line was since
 // removed, sold or repriced. Unless trusted is true (the caller is a back end), it is also a conflict if the offer has
 // more units at a back-end price that is not adjustable than s has now.
-func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
-	return new(View).ReadOffer(ID{}, s, c, trusted, DefaultLimits)
-}
-
-// ReadOffer is like [OfferOf], and also fills v with the view of the offer. The offer shares memory with v, so v must
-// not be refilled.
 //
 // If v has a selection, the offer and the claim cover only those lines, and c must have shown each of them. The other lines
 // must also be as shown, because a context has one checksum for all.

@@ -15,10 +15,14 @@ func addAt(sku string, n, price int64) Add {
 	return Add{Line: bySKU(sku), Quantity: n, Details: Details{UnitPrice: &Money{price, "EUR"}}}
 }
 
+func readOffer(s *State, seen *Context, trusted bool) (Offer, Claim, error) {
+	return new(View).ReadOffer(ID{}, s, seen, trusted, DefaultLimits)
+}
+
 // offered returns the claim of the offer under context seen, which must have the given number of units.
 func (c *client) offered(seen *Context, units int64) Claim {
 	c.t.Helper()
-	offer, claim, err := OfferOf(c.state, seen, false)
+	offer, claim, err := readOffer(c.state, seen, false)
 	if err != nil || offer.TotalQuantity != units {
 		c.t.Fatalf("got offer %+v, %v; want %d units", offer, err, units)
 	}
@@ -58,7 +62,7 @@ func TestOfferAndLaterCommands(t *testing.T) {
 			seen := c.contextOf(c.state)
 			claim := c.offered(seen, 4)
 			c.do(x.later)
-			if offer, _, err := OfferOf(c.state, seen, false); x.conflict {
+			if offer, _, err := readOffer(c.state, seen, false); x.conflict {
 				wantReason(t, err, CheckoutConflict)
 			} else if offer.Subtotal != 300 || offer.TotalQuantity != 4 || fmt.Sprint(offer.Codes) != "[SEEN]" {
 				t.Errorf("got offer %+v, %v; want the cart as it was seen", offer, err)
@@ -79,9 +83,9 @@ func TestOfferAndLaterCommands(t *testing.T) {
 func TestOfferOfNothing(t *testing.T) {
 	c := create(t, shop{}, PutCode{"X"})
 	empty, full := c.contextOf(c.state), c.contextOf(c.do(addN("A", 1)).State)
-	_, _, err := OfferOf(c.state, empty, false)
+	_, _, err := readOffer(c.state, empty, false)
 	wantReason(t, err, Invalid)
-	_, _, err = OfferOf(c.do(Clear{}).State, full, false)
+	_, _, err = readOffer(c.do(Clear{}).State, full, false)
 	wantReason(t, err, CheckoutConflict)
 }
 
@@ -92,7 +96,7 @@ func TestOfferOfACodeEnteredAgain(t *testing.T) {
 		shown[c.contextOf(c.do(PutCode{"X"}).State)] = "[X]"
 	}
 	for seen, codes := range shown {
-		if offer, _, err := OfferOf(c.state, seen, false); err != nil || fmt.Sprint(offer.Codes) != codes {
+		if offer, _, err := readOffer(c.state, seen, false); err != nil || fmt.Sprint(offer.Codes) != codes {
 			t.Errorf("the offer under %v has %v, want %s: %v", seen.vv, offer.Codes, codes, err)
 		}
 	}
@@ -126,7 +130,7 @@ func TestOfferAfterLinesChangedPlaces(t *testing.T) {
 			seen := c.contextOf(c.state)
 			c.state = crdt.Join(c.state, elsewhere.state)
 			c.offered(seen, int64(x.lines))
-			_, _, err := OfferOf(c.do(addAt("0", 1, 9)).State, seen, false)
+			_, _, err := readOffer(c.do(addAt("0", 1, 9)).State, seen, false)
 			wantReason(t, err, CheckoutConflict)
 		})
 	}
@@ -163,9 +167,9 @@ func TestOfferCannotExceedUnitsAtBackEndPrice(t *testing.T) {
 	c.backEnd(addAt("A", 10, 1))
 	seen := c.contextOf(c.state)
 	c.backEnd(decrement("A", 9))
-	_, _, err := OfferOf(c.state, seen, false)
+	_, _, err := readOffer(c.state, seen, false)
 	wantReason(t, err, CheckoutConflict)
-	if _, _, err := OfferOf(c.state, seen, true); err != nil {
+	if _, _, err := readOffer(c.state, seen, true); err != nil {
 		t.Errorf("got error %v for a back end, want nil", err)
 	}
 }

@@ -91,7 +91,7 @@ func priceCheckout(t *testing.T, quotes *quote.Service, products, own []rules.It
 	id := rules.NewID()
 	var offer rules.View
 	offer.Read(id, created.State, editor.Limits)
-	q, _, err := quotes.Open(id, cart.Access{Trusted: true}).PriceWith(t.Context(), created.State, &offer, quote.Response{Holds: holds})
+	q, _, err := quotes.Open(id, cart.Access{Trusted: true}, nil).Price(t.Context(), created.State, &offer, quote.Response{Holds: holds})
 	return q, err
 }
 
