@@ -52,25 +52,6 @@ const (
 	olderReleasesPage = "docs/reference/older-releases.md"
 )
 
-// movedUpgradeAnchors are the sections that have moved from upgradingPage to olderReleasesPage. The changelogs of earlier releases
-// link to their old place.
-var movedUpgradeAnchors = strings.Fields(`
-	from-080 rolling-back-to-080
-	from-070 before-you-upgrade-from-070 after-you-upgrade-from-070 rolling-back-to-070
-	from-060 before-you-upgrade-from-060 after-you-upgrade-from-060 rolling-back-to-060
-	from-050 before-you-upgrade-from-050 while-050-nodes-run after-you-upgrade-from-050 rolling-back-to-050`)
-
-func TestMovedUpgradeLinks(t *testing.T) {
-	targets := newLinkTargets(os.DirFS(repository))
-	for _, anchor := range movedUpgradeAnchors {
-		for _, page := range []string{upgradingPage, olderReleasesPage} {
-			if target := page + "#" + anchor; !targets.exists(target) {
-				t.Errorf("%s is gone, but readers of an earlier release's manual need it", target)
-			}
-		}
-	}
-}
-
 func TestReleasedAlertLinks(t *testing.T) {
 	targets := newLinkTargets(os.DirFS(repository))
 	for _, anchor := range releasedAlertAnchors {

@@ -39,8 +39,7 @@ func TestAnchorsAreNeeded(t *testing.T) {
 			anchor := m[1]
 			inAlert := page == runbook && slices.Contains(releasedAlertAnchors, anchor)
 			inMessage := slices.Contains(releasedMessageLinks, page+"#"+anchor)
-			inOldManual := page == upgradingPage && slices.Contains(movedUpgradeAnchors, anchor)
-			isLinked := inAlert || inMessage || inOldManual
+			isLinked := inAlert || inMessage
 			if !isLinked || slices.Contains(headings, anchor) {
 				t.Errorf("%s: no released link needs %s; remove it, and link to a heading", page, m[0])
 			}
