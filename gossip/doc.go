@@ -18,6 +18,8 @@
 // Two processes with an [Options.Database] first compare their databases, over a connection to the link port. Package
 // samedb has the rules by which they admit or refuse each other.
 //
+// A process of a release that is too old to link with is a member too. [Node.TooOld] finds it, so that a joining node can give up.
+//
 // # Links
 //
 // Each pair of peers shares one mutual TLS connection, which the peer with the smaller start id dials. Both sides prove

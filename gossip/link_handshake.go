@@ -242,8 +242,8 @@ func (h hello) negotiate(theirs hello) (wire uint64, err error) {
 	case theirs.Region != h.Region && !h.Bridge:
 		return 0, fmt.Errorf("%w: the peer is in %q, this node is in %q", errRegion, theirs.Region, h.Region)
 	case wire < max(h.MinWire, theirs.MinWire):
-		return 0, fmt.Errorf("%w: the peer supports %d to %d, this node %d to %d", errWire,
-			theirs.MinWire, theirs.MaxWire, h.MinWire, h.MaxWire)
+		return 0, fmt.Errorf("%w: %s supports %d to %d, this node %d to %d", errWire,
+			theirs.Name, theirs.MinWire, theirs.MaxWire, h.MinWire, h.MaxWire)
 	}
 	return wire, nil
 }

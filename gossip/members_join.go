@@ -197,10 +197,8 @@ func (n *Node) RefusedBy() (addrs []string) {
 	m := n.members
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, other := range m.others {
-		if other.State == replication.Active {
-			return nil
-		}
+	if m.hasActiveMemberLocked() {
+		return nil
 	}
 	for _, attempts := range m.seeds {
 		for addr, a := range attempts {
@@ -213,15 +211,32 @@ func (n *Node) RefusedBy() (addrs []string) {
 	return slices.Compact(addrs)
 }
 
+// hasActiveMemberLocked reports whether any other member is active. m.mu must be held.
+func (m *members) hasActiveMemberLocked() bool {
+	for _, other := range m.others {
+		if other.State == replication.Active {
+			return true
+		}
+	}
+	return false
+}
+
+// triedAllSeedsLocked reports whether each seed has been tried, or needs no join. m.mu must be held.
+func (m *members) triedAllSeedsLocked() bool {
+	untried := func(seed string) bool { return m.seeds[seed] == nil && m.rejoin.Missing(seed) }
+	return !slices.ContainsFunc(m.o.Join, untried)
+}
+
 // staleSeeds reports whether every seed has been tried and none of them leads to a remote region.
 func (m *members) staleSeeds() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if !m.triedAllSeedsLocked() {
+		return false
+	}
+
 	attempts := make(map[string]joinResult)
 	for _, seed := range m.o.Join {
-		if m.seeds[seed] == nil && m.rejoin.Missing(seed) {
-			return false
-		}
 		attempts[seed] = joinFailed
 		maps.Copy(attempts, m.seeds[seed])
 	}

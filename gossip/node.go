@@ -337,12 +337,12 @@ func (n *Node) close() error {
 	return err
 }
 
-// Wire is like [replication.Core.Wire], but returns [replication.MinWire] while the node does not yet know its peers'
+// Wire is like [replication.Core.Wire], but returns [replication.UnknownWire] while the node does not yet know its peers'
 // versions. That is the case until it has joined its region and, if [Options.JoinWAN] is set, no longer
 // [replication.Core.AwaitsRegions].
 func (n *Node) Wire() uint64 {
 	if n.members.state() == replication.Joining || n.core.AwaitsRegions() {
-		return replication.MinWire
+		return replication.UnknownWire
 	}
 	return n.core.Wire()
 }

@@ -92,6 +92,11 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 
 	log := r.logger.With("reason", string(why), "from", from, "error", err, "refused", count)
+	if why == linkWire {
+		log.Error("gossip: cannot replicate with a node of an incompatible release, so its carts may differ; " +
+			"stop the nodes of the older release, and see cartd status")
+		return
+	}
 	if errors.Is(err, os.ErrDeadlineExceeded) { // the small packets that open a connection have passed
 		log.Warn("gossip: rejected a connection or message that timed out; if the sender is one of your nodes, " +
 			"check the MTU, because a tunnel may be dropping large packets; otherwise close the ports to outsiders")

@@ -457,16 +457,16 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 	})
 }
 
-func TestWireIsMinimalUntilPeersAreKnown(t *testing.T) {
+func TestWireIsUnknownUntilPeersAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		network := newMemoryNetwork()
 		eu := startIn(t, network, "eu", 1, 1)
 		eu.SetState(replication.Active)
-		expect(t, "before it knows other regions", eu.Wire(), replication.MinWire)
+		expect(t, "before it knows other regions", eu.Wire(), replication.UnknownWire)
 		us := startIn(t, network, "us", 2, 1)
 		synctest.Sleep(convergeTime)
 		expect(t, "after it knows other regions", eu.Wire(), replication.MaxWire)
-		expect(t, "while it joins", us.Wire(), replication.MinWire)
+		expect(t, "while it joins", us.Wire(), replication.UnknownWire)
 	})
 }

@@ -86,9 +86,8 @@ func TestAnnouncementsAreIncompleteUntilAllWereHeard(t *testing.T) {
 	s.add(memberIn("eu", 4))
 	s.syncMembers()
 	expectComplete("with an unlinked member", false)
-	s.wire = wireAnnouncements - 1
 	s.connect()
-	expectComplete("with a peer of an earlier wire version", false)
+	expectComplete("once that member is linked", true)
 }
 
 func TestAnnouncementsAreBounded(t *testing.T) {

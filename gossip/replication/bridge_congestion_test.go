@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -52,15 +51,14 @@ type joinSetup struct {
 	regions      string
 	nodes        int // nodes per region
 	rate         int
-	carts, large int // number of carts, and how many of them are 1 MB
-	wire         uint64
+	carts, large int  // number of carts, and how many of them are 1 MB
 	opens        bool // the nodes of ap open the repair sessions
 	joining      bool // the nodes of ap are not active yet, so each leads all slots
 }
 
 func newJoinScenario(t *testing.T, o joinSetup) *joinScenario {
 	j := &joinScenario{testCluster: newTestCluster(t, 0), outbound: slowPath{rate: o.rate, delay: 50 * time.Millisecond}}
-	j.inbound, j.wire, j.paddings = j.outbound, o.wire, map[[16]byte][]byte{}
+	j.inbound, j.paddings = j.outbound, map[[16]byte][]byte{}
 	regions := append(strings.Fields(o.regions), "ap")
 	if o.opens {
 		slices.Reverse(regions)
@@ -144,10 +142,10 @@ func (j *joinScenario) write(a *testNode, id [16]byte) time.Duration {
 func TestJoinOverSlowLink(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, o := range map[string]joinSetup{
-		"a third region":            {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
-		"joiners open the sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},
-		"single-node regions":       {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4, wire: MaxWire},
-		"very slow link":            {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
+		"a third region":            {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, joining: true},
+		"joiners open the sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, opens: true, joining: true},
+		"single-node regions":       {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4},
+		"very slow link":            {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := newJoinScenario(t, o)
@@ -172,7 +170,7 @@ func TestJoinOverSlowLink(t *testing.T) {
 
 // Fetch responses overtake repair traffic, and repeated fetches of a large cart do not clog the link.
 func TestFetchDuringCongestion(t *testing.T) {
-	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5})
 	j.run(2 * time.Second)
 	n := 0
 	j.fill(2*j.outbound.transferTime(j.bytes), func() {
@@ -193,7 +191,7 @@ func TestFetchDuringCongestion(t *testing.T) {
 
 // A large cart that changes constantly is complete once its state has been transferred a single time.
 func TestBusyCartOverSlowLink(t *testing.T) {
-	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1, wire: MaxWire})
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1})
 	a, id := j.in("eu")[0], j.ids[0]
 	j.run(2 * time.Second)
 	j.in("ap")[0].carts.reject = func([16]byte) bool { return j.outbound.bytes < j.bytes }
@@ -220,7 +218,7 @@ func TestLossInCongestion(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+			j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5})
 			j.run(5 * time.Second)
 			lose(j)
 			j.linkBridges()
@@ -230,37 +228,8 @@ func TestLossInCongestion(t *testing.T) {
 	}
 }
 
-// A link with wire version 1 carries no features of later versions: congestion notices, small parts or interleaved
-// parts.
-func TestSlowLinkWithWireVersion1(t *testing.T) {
-	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 2, rate: 2 * megabit, carts: 500, large: 4, wire: 1})
-	j.paddings[j.ids[0]] = make([]byte, maxPiece/2)
-	assemblies := map[[2]*testNode]*assembly{}
-	j.intercept = func(from, to *testNode, frame []byte) [][]byte {
-		r, link := newReader(frame), [2]*testNode{from, to}
-		r.header(&header{wire: 1})
-		for len(r.Rest()) > 0 {
-			var it item
-			r.item(&it)
-			if it.kind > kindReceipt || it.kind == kindPart && it.n <= maxPiece {
-				t.Fatalf("item of kind %d with n=%d is not valid in wire version 1", it.kind, it.n)
-			}
-			if it.kind != kindPart {
-				continue
-			}
-			assemblies[link] = cmp.Or(assemblies[link], new(assembly))
-			if _, last, whole := assemblies[link].add(&it); last && !whole {
-				t.Fatal("parts of two items are interleaved")
-			}
-		}
-		return [][]byte{frame}
-	}
-	j.fill(2*j.outbound.transferTime(j.bytes), func() {})
-	expect(t, "links closed", j.linksClosed, 0)
-}
-
 // On a fast link, the time to fill a region is dominated by the round trips of repair.
 func TestJoinOverFastLink(t *testing.T) {
-	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10})
 	j.fill(2500*time.Millisecond, func() {})
 }

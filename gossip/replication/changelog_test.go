@@ -170,17 +170,6 @@ func TestOneNodeWithoutALogNeedsTheIndexEverywhere(t *testing.T) {
 	expectSyncedAbroad(t, s, "before the first pull", false)
 }
 
-func TestOldWireVersionNeedsTheIndex(t *testing.T) {
-	s := newTestCluster(t, 2, withLog)
-	s.wire = wireChangeLog - 1
-	s.connect()
-	s.nodes[0].carts.put(cartID(1), vector{1: 1})
-	s.nodes[0].carts.save(2)
-	s.run(3 * time.Second)
-	expect(t, "uses the log", s.nodes[0].UsesLog(), false)
-	s.expectEqual(1)
-}
-
 func TestUnknownRegionDoesNotNeedTheIndex(t *testing.T) {
 	a := newTestCluster(t, 1, withLog, func(o *CoreOptions) { o.ExpectsRegions = true }).nodes[0]
 	expect(t, "uses the log at startup", a.UsesLog(), true)

@@ -52,12 +52,6 @@ func TestWhomAFetchAsks(t *testing.T) {
 			s.down(s.asker, s.stranger, "reset")
 			s.connect()
 		}, 3},
-		"old peer": {func(s claimScene) {
-			s.down(s.asker, s.stranger, "rollback")
-			s.wire = wireClaims - 1
-			s.connect()
-			s.run(3 * claimReviewEvery)
-		}, 7},
 		"silent peer": {func(s claimScene) {
 			s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
 				if from == s.stranger {

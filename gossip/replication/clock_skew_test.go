@@ -240,19 +240,6 @@ func TestDatabaseClockExpires(t *testing.T) {
 	a.expectSkew("late", 0, false)
 }
 
-// A peer with wire version 1 does not report whether its clock stepped, and considers its own clock wrong in a tie. The
-// other node's clock therefore counts as correct, regardless of which started first.
-func TestClocksOfTwoVersions(t *testing.T) {
-	s := newTestCluster(t, 1)
-	s.wire, s.clockOffset = 1, time.Hour
-	s.add(memberOf(2))
-	s.syncMembers()
-	s.connect()
-	s.run(2 * time.Second)
-	s.nodes[0].expectSkew("the first", time.Hour, false)
-	s.nodes[1].expectSkew("the second", -time.Hour, false)
-}
-
 // For any clock offsets, all nodes agree on which of them are skewed, and the majority's clock counts as correct.
 // Without a database, at least one node accepts writes, and exactly one of two disagreeing nodes is skewed.
 func TestClocksOfARegion(t *testing.T) {

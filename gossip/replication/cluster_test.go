@@ -28,8 +28,8 @@ type testCluster struct {
 	intercept func(from, to *testNode, frame []byte) [][]byte
 	// redial makes every tick reconnect the closed links within each region.
 	redial bool
-	// wire is the wire version of new links.
-	wire uint64
+	// unlinked lists members that have no node, so they never get a link.
+	unlinked []Member
 	// paddings overrides the default padding of individual carts.
 	paddings map[[16]byte][]byte
 	// clockOffset is the wall clock offset of nodes that are added from now on.
@@ -83,7 +83,7 @@ type job struct {
 
 // newTestCluster returns a cluster of n nodes that are members of one region but have no links.
 func newTestCluster(t tester, n int, change ...func(*CoreOptions)) *testCluster {
-	s := &testCluster{t: t, now: time.UnixMilli(1_700_000_000_000), change: change, wire: MaxWire}
+	s := &testCluster{t: t, now: time.UnixMilli(1_700_000_000_000), change: change}
 	for i := range n {
 		s.add(memberOf(uint64(i + 1)))
 	}
@@ -121,6 +121,9 @@ func (s *testCluster) syncMembers() {
 	members := map[string][]Member{}
 	for _, a := range s.live() {
 		members[a.self.Region] = append(members[a.self.Region], a.self)
+	}
+	for _, m := range s.unlinked {
+		members[m.Region] = append(members[m.Region], m)
 	}
 	for _, a := range s.live() {
 		a.SetMembers(members[a.self.Region])
@@ -178,7 +181,7 @@ func (s *testCluster) connect() {
 
 func (s *testCluster) up(a, b *testNode) {
 	for _, pair := range [][2]*testNode{{a, b}, {b, a}} {
-		if err := pair[0].Up(pair[1].self, s.wire); err != nil {
+		if err := pair[0].Up(pair[1].self, MaxWire); err != nil {
 			s.t.Fatalf("%v", err)
 		}
 	}

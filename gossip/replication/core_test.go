@@ -361,6 +361,9 @@ func TestUpRejectsInvalidLinks(t *testing.T) {
 	if err := a.Up(a.o.Self, MaxWire); err == nil {
 		t.Error("Up accepted a link with the node itself")
 	}
+	if err := a.Up(b.o.Self, tooOldWire); err == nil {
+		t.Error("Up accepted a wire version that is too old")
+	}
 	if err := a.Up(b.o.Self, MaxWire+1); err == nil {
 		t.Error("Up accepted an unknown wire version")
 	}

@@ -360,9 +360,13 @@ const (
 // The range of wire versions that this release supports. MaxWire is raised by every change that adds a route, field,
 // frame type or context format. See [Core.Wire], and docs/formats.md#protocol-versions for what each version added.
 const (
-	MinWire = 1
+	MinWire = 7
 	MaxWire = 7
 )
+
+// UnknownWire stands for the wire version of a process or region that has not reported one. It is lower than every supported
+// version, so no feature that needs all nodes is used meanwhile. Adverts and saved records contain it.
+const UnknownWire = 1
 
 // MaxPlace is the maximum length of a region or zone name, in bytes.
 const MaxPlace = 64

@@ -121,7 +121,7 @@ func TestAllNodesFetchRemotelyDuringLongRepair(t *testing.T) {
 // empty new one.
 func TestFillingSlotBySlot(t *testing.T) {
 	for _, opens := range []bool{false, true} {
-		j := newJoinScenario(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
+		j := newJoinScenario(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, opens: opens})
 		j.run(3 * time.Second)
 		for _, a := range j.in("eu") {
 			expect(t, "regions that the old region waits for", len(a.Filling()), 0)

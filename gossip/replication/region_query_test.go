@@ -108,31 +108,25 @@ func TestQueriesEndSoonAfterLinksFail(t *testing.T) {
 }
 
 func TestSlowQueryIsAnsweredOnce(t *testing.T) {
-	// A release without probes would pass them to its store.
-	for _, wire := range []uint64{wireProbes - 1, wireProbes} {
-		s := newTestCluster(t, 0, withLog)
-		s.wire = wire
-		for i, region := range []string{"eu", "us", "us"} {
-			m := memberIn(region, uint64(i+1))
-			m.MaxWire = wire
-			s.add(m)
-		}
-		s.syncMembers()
-		s.connect()
-		s.linkBridges()
-		s.run(2 * settleFor)
-		asker, recipient := s.nodes[0], s.nodes[1]
-
-		recipient.hangs = true
-		var response string
-		asker.QueryRegion("us", []byte("hello"), func(b []byte, _ bool) { response = string(b) })
-		s.run(queryTimeout / 2)
-		queued := slices.DeleteFunc(slices.Clone(recipient.jobs), func(j job) bool { return j.peer != regionHash("eu") })
-		expect(t, "probes are queued behind the query", len(queued) > 1, wire == wireProbes)
-		recipient.hangs = false
-		s.run(time.Second)
-
-		expect(t, "response", response, "re: hello")
-		expect(t, "reads of the store", recipient.log().requests, 1)
+	s := newTestCluster(t, 0, withLog)
+	for i, region := range []string{"eu", "us", "us"} {
+		s.add(memberIn(region, uint64(i+1)))
 	}
+	s.syncMembers()
+	s.connect()
+	s.linkBridges()
+	s.run(2 * settleFor)
+	asker, recipient := s.nodes[0], s.nodes[1]
+
+	recipient.hangs = true
+	var response string
+	asker.QueryRegion("us", []byte("hello"), func(b []byte, _ bool) { response = string(b) })
+	s.run(queryTimeout / 2)
+	queued := slices.DeleteFunc(slices.Clone(recipient.jobs), func(j job) bool { return j.peer != regionHash("eu") })
+	expect(t, "probes are queued behind the query", len(queued) > 1, true)
+	recipient.hangs = false
+	s.run(time.Second)
+
+	expect(t, "response", response, "re: hello")
+	expect(t, "reads of the store", recipient.log().requests, 1)
 }

@@ -16,8 +16,8 @@ func TestRecalledRegionCountsUntilItAdvertises(t *testing.T) {
 		expect(t, "version, announcements, complete "+when, []any{a.Wire(), len(heard), all}, []any{wire, announcements, complete})
 	}
 	expect(t, "it waits without records", a.AwaitsRegions(), true)
-	a.Recall([]RegionRecord{{Region: "us", Wire: MinWire}})
-	expectState("of an earlier release", MinWire, 0, false)
+	a.Recall([]RegionRecord{{Region: "us", Wire: tooOldWire}})
+	expectState("of an earlier release", UnknownWire, 0, false)
 	a.Recall([]RegionRecord{{"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
 	expectState("of this release", MaxWire, 1, true)
 	expect(t, "caught up", a.CaughtUp(), false)
@@ -87,7 +87,7 @@ func TestForgettingARecalledRegionKeepsTheOthers(t *testing.T) {
 	s := connected(t, 0, expectRegions)
 	s.start("eu", 2)
 	for _, a := range s.nodes {
-		a.Recall([]RegionRecord{{Region: "ap", Wire: MinWire}, {"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
+		a.Recall([]RegionRecord{{Region: "ap", Wire: tooOldWire}, {"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
 		a.RecallForgotten([]string{"sa"})
 	}
 	s.run(time.Second)
@@ -133,16 +133,13 @@ func TestAlone(t *testing.T) {
 	s.run(2 * advertiseEvery)
 	expect(t, "when none does", a.Alone(), true)
 
-	a.peers[0].info.MaxWire, a.peers[0].wire = wireExpectsRegions-1, wireExpectsRegions-1
-	expect(t, "beside an earlier release", a.Alone(), false)
-
 	s.start("us", 1)
 	s.run(time.Second)
 	expect(t, "after it has met a region", b.Alone(), false)
 }
 
 func TestLostRegionIsRecalledBesideAReachableOne(t *testing.T) {
-	records := []RegionRecord{{"ap", MinWire, true, []Announcement{{"key", "k", "ap", "a", 1}}}, {Region: "us", Wire: MaxWire}}
+	records := []RegionRecord{{"ap", tooOldWire, true, []Announcement{{"key", "k", "ap", "a", 1}}}, {Region: "us", Wire: MaxWire}}
 	restart := func(options ...func(*CoreOptions)) (*testCluster, *testNode) {
 		s := connected(t, 0, options...)
 		s.start("eu", 1)
@@ -163,7 +160,7 @@ func TestLostRegionIsRecalledBesideAReachableOne(t *testing.T) {
 	}
 
 	_, eu := restart(expectRegions)
-	expectState("after a restart", eu, []string{"ap"}, MinWire, 1, 3, false)
+	expectState("after a restart", eu, []string{"ap"}, UnknownWire, 1, 3, false)
 	_, eu = restart()
 	expectState("while no region is expected", eu, nil, MaxWire, 0, 2, true)
 

@@ -91,7 +91,7 @@ func (c *Core) selectRouteLocked(r *region) {
 		c.advertiseAt = now
 	}
 	if via != nil {
-		if wire := max(MinWire, r.routes[0].advert.wire); wire != r.wire {
+		if wire := max(UnknownWire, r.routes[0].advert.wire); wire != r.wire {
 			r.wire = wire
 			c.advertiseAt = now
 		}

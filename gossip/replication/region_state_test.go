@@ -118,36 +118,3 @@ func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
 		expect(t, "filling", len(a.Filling()), 0)
 	}
 }
-
-// Adverts in wire version 1 carry no later fields and describe no third region. Nodes of that version close the link on
-// unknown fields, and reject adverts for a third region.
-func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
-	s := newTestCluster(t, 0)
-	s.wire = 1
-	adverts := 0
-	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
-		r := newReader(frame)
-		for r.header(&header{wire: 1}); len(r.Rest()) > 0; {
-			var it item
-			r.item(&it)
-			if it.kind != kindAdvert {
-				continue
-			}
-			adverts++
-			w, _ := decodeAdvert(&it)
-			if w.state != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known ||
-				from.self.Region != to.self.Region && w.region != from.self.Region {
-				t.Errorf("%s sent %s an advert for %s that wire version 1 does not support", from.name, to.name, w.region)
-			}
-		}
-		return [][]byte{frame}
-	}
-	for _, region := range []string{"eu", "us", "ap"} {
-		s.start(region, 2)
-	}
-	s.run(5 * time.Second)
-	expect(t, "adverts were sent", adverts > 0, true)
-	for _, a := range s.live() {
-		expect(t, "filling", len(a.Filling()), 0)
-	}
-}

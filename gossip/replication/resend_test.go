@@ -79,7 +79,7 @@ func TestResendStaysWholeDuringRepair(t *testing.T) {
 }
 
 func TestRequestsToHoldDoNotPileUp(t *testing.T) {
-	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: megabit, wire: MaxWire})
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: megabit})
 	j.run(time.Second)
 	a, remote := j.in("eu")[0], j.in("ap")[0]
 	state := append(vector{1}.encode(), make([]byte, 60_000)...)

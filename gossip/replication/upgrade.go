@@ -7,17 +7,23 @@ import (
 
 // Wire returns the highest wire version that all members of all regions support. Features of later versions must not be
 // used. An unreachable region counts with its last known version until it is forgotten.
+//
+// The result is [UnknownWire] if a version is unknown or below [MinWire], because this node may then lack the others' data.
 func (c *Core) Wire() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	wire := c.localWireLocked()
 	for _, r := range c.onlyRecalledLocked() {
-		wire = min(wire, max(r.Wire, MinWire))
+		wire = min(wire, r.Wire)
 	}
 	for _, r := range c.regions {
 		if !r.forgotten() {
 			wire = min(wire, c.regionWireLocked(r))
 		}
+	}
+
+	if wire < MinWire {
+		return UnknownWire
 	}
 	return wire
 }
@@ -33,7 +39,7 @@ func (c *Core) localWireLocked() uint64 {
 
 // regionWireLocked returns the highest wire version that all members of r support. It uses the advertised version if
 // there is one, or else the lowest version of r's bridges, or else the recalled record, or else the lowest version of
-// its former bridges. The result is at least MinWire.
+// its former bridges. The result is at least UnknownWire.
 func (c *Core) regionWireLocked(r *region) uint64 {
 	wire := r.wire
 	for _, p := range c.remoteBridges {
@@ -44,11 +50,11 @@ func (c *Core) regionWireLocked(r *region) uint64 {
 	if wire == 0 {
 		wire = cmp.Or(c.recalledRecordLocked(r).Wire, r.lowestBridgeWire)
 	}
-	return max(wire, MinWire)
+	return max(wire, UnknownWire)
 }
 
 // noteBridgeWireLocked remembers the wire version of a remote bridge. Otherwise a region that stops before its first link
-// would count as MinWire once its bridges are dropped, which disables checkout.
+// would count as UnknownWire once its bridges are dropped, which disables checkout.
 func (c *Core) noteBridgeWireLocked(bridge *peer) {
 	if r := c.regionLocked(regionHash(bridge.info.Region)); r != nil {
 		r.lowestBridgeWire = min(cmp.Or(r.lowestBridgeWire, MaxWire), bridge.maxWire())
@@ -77,4 +83,4 @@ func (c *Core) isRelevantLocked(p *peer) bool {
 }
 
 // maxWire returns the highest wire version that the peer is known to support.
-func (p *peer) maxWire() uint64 { return max(MinWire, p.info.MaxWire, p.wire) }
+func (p *peer) maxWire() uint64 { return max(UnknownWire, p.info.MaxWire, p.wire) }

@@ -5,20 +5,23 @@ import (
 	"time"
 )
 
-// startAs starts a node in the region us whose links use the given wire version. If addr is not empty, it is the node's
-// gossip address.
-func (s *testCluster) startAs(wire uint64, addr string) *testNode {
-	m := memberIn("us", uint64(len(s.nodes)+1))
-	m.WANAddr = ""
-	if addr != "" { // without a WAN address, the node cannot become a bridge
-		m.GossipAddr = addr
-	}
-	a := s.add(m)
-	s.wire = wire
+// tooOldWire is the highest wire version that this release cannot link with.
+const tooOldWire = MinWire - 1
+
+// showOldMember adds a member to the region us that is too old to get a link.
+func (s *testCluster) showOldMember() Member {
+	m := memberOf(uint64(len(s.nodes) + 10))
+	m.Region = "us"
+	m.MaxWire = tooOldWire
+
+	s.unlinked = append(s.unlinked, m)
 	s.syncMembers()
-	s.connect()
-	s.wire = MaxWire
-	return a
+	return m
+}
+
+func (s *testCluster) dropOldMembers() {
+	s.unlinked = nil
+	s.syncMembers()
 }
 
 func expectWire(t *testing.T, s *testCluster, when string, want uint64) {
@@ -32,23 +35,32 @@ func expectWire(t *testing.T, s *testCluster, when string, want uint64) {
 func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	expectWire(t, s, "at first", MaxWire)
-	old := s.startAs(MinWire, "")
-	expectWire(t, s, "with an old node", MinWire)
-	expect(t, "outdated", s.in("us")[0].Status().Outdated, []string{old.name})
-	s.kill(old)
-	expectWire(t, s, "while it may be restarting", MinWire)
-	s.startAs(MaxWire, old.self.GossipAddr)
+	old := s.showOldMember()
+	expectWire(t, s, "with an old node", UnknownWire)
+	expect(t, "outdated", s.in("us")[0].Status().Outdated, []string{old.Name})
+	s.dropOldMembers()
+	expectWire(t, s, "while it may be restarting", UnknownWire)
+
+	upgraded := memberOf(uint64(len(s.nodes) + 1))
+	upgraded.Region = old.Region
+	upgraded.GossipAddr = old.GossipAddr
+	s.add(upgraded)
+	s.syncMembers()
+	s.connect()
 	expectWire(t, s, "when it is upgraded", MaxWire)
 
-	s.kill(s.startAs(MinWire, ""))
+	s.showOldMember()
+	s.dropOldMembers()
 	s.run(replaceAfter)
 	expectWire(t, s, "after an old node has expired", MaxWire)
 }
 
 func TestLostRegionKeepsItsWireVersion(t *testing.T) {
-	for _, wire := range []uint64{MinWire, MaxWire} {
+	for _, wire := range []uint64{UnknownWire, MaxWire} {
 		s := connectedRegions(t, 2, "eu us")
-		s.startAs(wire, "")
+		if wire == UnknownWire {
+			s.showOldMember()
+		}
 		s.run(time.Second)
 		s.destroy("us")
 		s.restart("eu")
@@ -75,13 +87,13 @@ func (s *testCluster) showBridges(wires ...uint64) {
 }
 
 func TestUnlinkedRegionKeepsItsBridgesWireVersion(t *testing.T) {
-	const older = MaxWire - 1
+	const older = tooOldWire
 	for name, test := range map[string]struct {
 		shown        [][]uint64 // the bridges' versions, at successive times
 		stored, want uint64
 	}{
 		"same release":                 {shown: [][]uint64{{MaxWire}}, want: MaxWire},
-		"bridge without a version":     {shown: [][]uint64{{0, MaxWire}}, want: MinWire},
+		"bridge without a version":     {shown: [][]uint64{{0, MaxWire}}, want: UnknownWire},
 		"older bridge stops first":     {shown: [][]uint64{{older, MaxWire}, {MaxWire}}, want: older},
 		"older bridge stops last":      {shown: [][]uint64{{older, MaxWire}, {older}}, want: older},
 		"stored version is kept":       {shown: [][]uint64{{MaxWire}}, stored: older, want: older},
@@ -99,7 +111,11 @@ func TestUnlinkedRegionKeepsItsBridgesWireVersion(t *testing.T) {
 				s.showBridges(wires...)
 			}
 			s.showBridges()
-			expectWire(t, s, "after the region has stopped", test.want)
+			usable := test.want
+			if usable < MinWire {
+				usable = UnknownWire
+			}
+			expectWire(t, s, "after the region has stopped", usable)
 
 			for _, a := range s.live() {
 				_, complete := a.Announcements("ledger")
@@ -112,8 +128,8 @@ func TestUnlinkedRegionKeepsItsBridgesWireVersion(t *testing.T) {
 
 func TestUnlinkedRegionCanBeUpgraded(t *testing.T) {
 	s := connectedRegions(t, 2, "eu")
-	s.showBridges(MinWire, MaxWire)
-	expectWire(t, s, "during the upgrade", MinWire)
+	s.showBridges(tooOldWire, MaxWire)
+	expectWire(t, s, "during the upgrade", UnknownWire)
 
 	s.showBridges(MaxWire)
 	expectWire(t, s, "after the upgrade", MaxWire)
@@ -121,11 +137,11 @@ func TestUnlinkedRegionCanBeUpgraded(t *testing.T) {
 
 func TestAdvertisedWireVersionOutlastsNewerBridges(t *testing.T) {
 	s := connectedRegions(t, 2, "eu us")
-	s.startAs(MinWire, "")
+	s.showOldMember()
 	s.run(time.Second)
 	s.destroy("us")
 
 	s.showBridges(MaxWire)
 	s.showBridges()
-	expectWire(t, s, "after the region has stopped", MinWire)
+	expectWire(t, s, "after the region has stopped", UnknownWire)
 }

@@ -62,7 +62,7 @@ type Node struct {
 
 	serving         atomic.Bool  // the fields above are initialized
 	joining         atomic.Bool  // the node is still catching up with its peers
-	refused         atomic.Bool  // it is joining, and its database, cluster key or region name is rejected
+	refused         atomic.Bool  // it is joining, and its database, cluster key or region name is rejected, or a node is too old
 	wasReady        atomic.Bool  // a readiness check has passed
 	loggedUnreached sync.Once    // see reportUnreached
 	streams         atomic.Int64 // number of open event streams
@@ -149,7 +149,11 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	if err := n.startShedding(&o); err != nil {
 		return nil, errors.Join(err, public.Close())
 	}
+	joinBegan := time.Now()
 	if n.region != nil {
+		if err := n.surveyCluster(ctx); err != nil {
+			return nil, errors.Join(err, public.Close())
+		}
 		o.Refused = n.refused.Load
 		n.servePeers(o)
 		o.Forwarder = n.forwards
@@ -160,7 +164,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	}
 	n.onStop(n.config.Cluster.DrainTime+stopTimeout, n.drain)
 	if n.region != nil {
-		n.background(n.join)
+		n.background(func(ctx context.Context) { n.join(ctx, joinBegan) })
 		n.background(n.track)
 	}
 	n.warnAboutConfig()
@@ -205,8 +209,8 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 	}
 }
 
-// Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, or the ledger's file is
-// deleted, it returns that error.
+// Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, the ledger's file is
+// deleted, or the node gives up joining, it returns that error.
 func (n *Node) Wait(ctx context.Context) error {
 	var storeFailure <-chan struct{}
 	if n.localStore != nil { // it also writes in the background, where no request sees a failure

@@ -122,15 +122,20 @@ const (
 )
 
 // join waits until mayBeActive returns true, and then marks the node as active. It returns early if ctx is done. If the
-// node becomes active through a timeout, repair later fetches the changes that it is missing.
+// node becomes active through a timeout, repair later fetches the changes that it is missing. If it finds a node that is too old to
+// link with, it aborts this one.
 //
 // join also maintains n.refused. It returns before a stopping node drains, so a refusal lasts until the listeners close.
-func (n *Node) join(ctx context.Context) {
+func (n *Node) join(ctx context.Context, began time.Time) {
 	ticker := time.NewTicker(joinTick)
 	defer ticker.Stop()
-	began := time.Now()
 	lastSilence := began
 	for {
+		if err := n.tooOldErr(); err != nil {
+			n.refused.Store(true)
+			n.abort(err)
+			return
+		}
 		if n.region.HasSilentSeed() {
 			lastSilence = time.Now()
 		}

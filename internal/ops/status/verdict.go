@@ -63,6 +63,7 @@ func Judge(doc *Document) []Finding {
 	all.serving(doc)
 	all.overload(doc)
 	all.databases(doc)
+	all.tooOld(doc)
 	all.secondPrimaries(doc)
 	all.lostZones(doc)
 	if doc.Store != nil && doc.Carts != nil {
