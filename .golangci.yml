@@ -50,7 +50,18 @@ linters:
           allow:
             - $gostd
             - cartd/internal/base
+            - github.com/jackc/pgservicefile
             - github.com/jackc/pgx/v5
+            - golang.org/x/sys/unix
+        # The ledger may be in a database of its own, and shares only its connections with the cart store.
+        ledger:
+          list-mode: lax
+          files:
+            - ${config-path}/cart/checkout/**
+            - "!$test"
+          deny:
+            - pkg: cartd/cart/postgres
+              desc: use cartd/internal/base/pg
         crdt:
           list-mode: strict
           files:

@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"cartd/internal/base/pg"
 	"cartd/internal/base/pg/primary"
+	"cartd/migrations/additions"
 )
 
 // probe returns nil if the database is reachable and usable. It completes a deferred setup and recreates missing
@@ -46,13 +48,13 @@ func (s *Store) recreateTables(ctx context.Context) error {
 		return errNoTables
 	}
 	s.log.Error("the database has no cart tables; recreating them empty; run cartd restore to bring the carts back from a backup")
-	if _, err := migrate(ctx, s.source, s.opts); err != nil {
+	if _, err := migrate(ctx, s.source); err != nil {
 		return err
 	}
 	missing, err = s.tablesMissing(waiting)
 	if missing {
 		err = fmt.Errorf("%w, although goose_db_version says that they were created; restore them, or if that table is another application's, %s",
-			errNoTables, useOwnSchema)
+			errNoTables, additions.UseOwnSchema)
 	}
 	return err
 }
@@ -80,18 +82,18 @@ func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	}
 	begin := time.Now()
 	err = operation()
-	s.reaper.observe(err)
+	s.reaper.Observe(err)
 	switch {
-	case becameReadOnly(err):
+	case pg.BecameReadOnly(err):
 		s.recordResponse()
 		s.reset() // new connections will find the writable server
-		err = fmt.Errorf("%w: %w", errNoWrites, err)
-	case errors.Is(err, errReadOnly):
+		err = fmt.Errorf("%w: %w", pg.ErrNoWrites, err)
+	case errors.Is(err, pg.ErrReadOnly):
 		s.recordResponse() // reads still work
-	case isUnreachable(err), isMissingTable(err), isLoginRejected(err) && s.noReaderConns():
+	case pg.IsUnreachable(err), pg.IsMissingTable(err), pg.IsLoginRejected(err) && s.noReaderConns():
 		s.openBreaker(generation, err)
 	case primary.IsFull(err): // no probe can be written, so counting this as a response would rule out the standbys
-	case !isClientTimeout(err):
+	case !pg.IsClientTimeout(err):
 		s.recordResponse()
 	// A timeout indicates an outage only if the caller waited long enough and no other call got a response meanwhile.
 	case time.Since(begin) >= s.silenceLimit() && s.uptime()-time.Duration(s.lastResponse.Load()) >= s.silenceLimit():

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/pg"
 )
 
 // rejections collects the carts that the server rejects individually during one commit, while it accepts the rest of
@@ -24,9 +25,9 @@ func (s *Store) commitOrBisectLocked(ctx context.Context, all []*cartChanges, re
 	switch {
 	case err == nil:
 		return nil
-	case isTimeout(err) && ctx.Err() == nil:
+	case pg.IsTimeout(err) && ctx.Err() == nil:
 		return s.handleTimeoutLocked(ctx, all, rejected, err)
-	case !isRejection(err):
+	case !pg.IsRejection(err):
 		return err
 	case !rejected.statementOK:
 		if err := s.inProbeTx(ctx, s.tryEmptyUpsert); err != nil {
@@ -50,8 +51,8 @@ func (s *Store) commitOrBisectLocked(ctx context.Context, all []*cartChanges, re
 // these carts and commits the others. Otherwise it treats the server as slow: it lowers the statement limit, or marks a
 // single cart as slow, and returns err instead of waiting for further timeouts. The caller must hold s.writeMu.
 func (s *Store) handleTimeoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
-	if !isClientTimeout(err) {
-		if ended, _ := s.reaper.reap(ctx); ended { // the reaper's own loop reports errors
+	if !pg.IsClientTimeout(err) {
+		if ended, _ := s.reaper.Reap(ctx); ended { // the reaper's own loop reports errors
 			return err // the caller retries sooner than it would for a rejected cart
 		}
 		free, err := s.skipLockedRowsLocked(ctx, all, rejected)
@@ -96,7 +97,7 @@ func (s *Store) commitSlowLocked(ctx context.Context, slow []*cartChanges, rejec
 		case err == nil && rejected.carts[id] == nil:
 			delete(s.slow, id)
 		case err == nil:
-		case !isTimeout(err) || s.inProbeTx(ctx, s.tryEmptyUpsert) != nil:
+		case !pg.IsTimeout(err) || s.inProbeTx(ctx, s.tryEmptyUpsert) != nil:
 			return err
 		default:
 			rejected.carts[id], timeoutErr = err, err
@@ -174,7 +175,7 @@ func (s *Store) skipLockedRowsLocked(ctx context.Context, all []*cartChanges, re
 		if locked[p.id] {
 			rejected.carts[p.id] = errLocked
 			s.markSlowLocked(p.id)
-			s.reaper.observe(errLocked)
+			s.reaper.Schedule()
 		} else {
 			free = append(free, p)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/retry"
 )
 
@@ -116,7 +117,7 @@ func (b *breaker) run(ctx context.Context) {
 			}
 			b.recordFailure(err)
 			backoff.Max = maxProbeDelay
-			if errors.Is(err, errNoWrites) { // probe more often, because a failover ends soon
+			if errors.Is(err, pg.ErrNoWrites) { // probe more often, because a failover ends soon
 				backoff.Max = maxProbeDelay / 2
 			}
 		}

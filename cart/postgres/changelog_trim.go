@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/postgres/logpos"
+	"cartd/internal/base/pg"
 )
 
 // A trim starts with few rows, because there is often nothing to delete, and doubles their number up to maxTrimRows.
@@ -166,7 +167,7 @@ func (s *Store) forgetProgress(ctx context.Context) error {
 func (s *Store) execute(ctx context.Context, statement string, args ...any) (rows int64, err error) {
 	err = s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
 		tag, err := s.writers.Exec(ctx, statement, args...)
-		for retries := 0; isConflict(err) && retries < attemptsPerCommit; retries++ { // a strict default isolation aborts a race's loser
+		for retries := 0; pg.IsConflict(err) && retries < attemptsPerCommit; retries++ { // a strict default isolation aborts a race's loser
 			tag, err = s.writers.Exec(ctx, statement, args...)
 		}
 		rows = tag.RowsAffected()

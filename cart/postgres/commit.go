@@ -15,6 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 )
 
 const (
@@ -45,7 +46,7 @@ const (
 
 	// ifUnchanged also makes the commit durable, so that the most frequent write needs no second statement.
 	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " +
-		"(" + selectDurableCommit + ") IS NOT NULL AND " + isSynchronous + " AS synchronous"
+		"(" + pg.SelectDurableCommit + ") IS NOT NULL AND " + pg.IsSynchronous + " AS synchronous"
 
 	// insertFragments inserts fragments. A damaged fragment with the same key is overwritten with the intact one.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)
@@ -209,17 +210,17 @@ func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 	for range attemptsPerCommit {
 		labels, hashes := s.hasLabelColumns.Load(), s.hasEmailIndex.Load()
 		var left []*cartChanges
-		err := s.writers.canceledWaits.guard(func() (err error) {
+		err := s.writers.GuardWaits(func() (err error) {
 			left, err = s.attemptLocked(ctx, all, locking)
 			return err
 		})
-		disconnected := err != nil && isBrokenConn(err) && !isClientTimeout(err)
+		disconnected := err != nil && pg.IsBrokenConn(err) && !pg.IsClientTimeout(err)
 		switch {
-		case hashes && isMissingColumn(err): // the table was replaced by one with an older schema
+		case hashes && pg.IsMissingColumn(err): // the table was replaced by one with an older schema
 			lastErr = err
 			s.hasEmailIndex.Store(false)
 			continue
-		case labels && isMissingColumn(err): // the table was replaced by one with 0.1.0's schema
+		case labels && pg.IsMissingColumn(err): // the table was replaced by one with 0.1.0's schema
 			lastErr = err
 			s.hasLabelColumns.Store(false)
 			continue
@@ -228,13 +229,13 @@ func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 			// take longer.
 			locking, lastErr = false, err
 			continue
-		case err != nil && !reconnected && isBrokenConn(err):
+		case err != nil && !reconnected && pg.IsBrokenConn(err):
 			// A server restart breaks all pooled connections, so reconnect once. If the server did execute the
 			// statement, the retry sees different revisions and reads the rows again.
 			reconnected, lastErr = true, err
 			s.writers.Reset()
 			continue
-		case isConflict(err):
+		case pg.IsConflict(err):
 			lastErr = err
 			s.updateStats(func(stats *Stats) { stats.Conflicts++ })
 			continue
@@ -426,7 +427,7 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 		if err := rows.Scan(&b, &revision, &synchronous); err != nil {
 			return nil, err
 		}
-		s.writers.synchronous.Store(synchronous)
+		s.synchronous.Store(synchronous)
 		var id rules.ID
 		copy(id[:], b)
 		written[id] = revision

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations"
@@ -33,22 +34,21 @@ func (h hosted) exec(statements string) {
 func (h hosted) start(role string) string {
 	h.Helper()
 	var log bytes.Buffer
-	opts := Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	opts := pg.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	if _, err := Migrate(background, h.as(role), opts); err != nil {
 		h.Errorf("migrate the carts: %v", err)
 	}
 
-	ledger, err := NewSidecar(h.as(role), opts)
+	ledger, err := pg.NewSource(h.as(role), opts)
 	if err != nil {
 		h.Errorf("connect: %v", err)
 		return ""
 	}
-	defer ledger.Close()
 	db := ledger.OpenDB()
 	defer db.Close()
 
 	schema, _ := fs.Sub(migrations.Ledger, "ledger/postgres")
-	if _, err := ledger.Migrate(background, schema, migrations.LedgerVersions); err != nil {
+	if _, err := additions.MigrateNumbered(background, ledger, schema, migrations.LedgerVersions); err != nil {
 		h.Errorf("migrate the ledger: %v", err)
 	}
 	if err := additions.Ledger.Migrate(background, db, additions.Full, opts.Logger); err != nil {

@@ -1,4 +1,5 @@
-// Package postgres implements [store.Store] on a PostgreSQL database.
+// Package postgres implements [store.Store] on a PostgreSQL database. Package internal/base/pg provides its connections, and
+// describes credentials, poolers, durability settings and stalled nodes.
 //
 // # Commits
 //
@@ -80,14 +81,6 @@
 // none are, the server is slow or the whole table is locked. Commit then returns immediately, and the following
 // statements are half as large. A cart that times out even on its own is committed after all others from then on.
 //
-// # Stalled nodes
-//
-// A node that freezes or vanishes inside a transaction must not keep its locks. A transaction of several round trips
-// therefore sets idle_in_transaction_session_timeout for itself, in the same message as BEGIN. That timeout does not fire
-// while the server waits for the rest of a batch, or for the client to read a result. A [Store] or [Sidecar] whose
-// statement has timed out looks for sessions of cartd in these two states, and terminates them. If their node is alive,
-// it sees a broken connection, which is safe to retry.
-//
 // # Damaged and newer data
 //
 // Load returns [store.ErrDamaged] for a damaged snapshot or fragment, and leaves it unchanged. Further deltas for a
@@ -117,9 +110,7 @@
 //
 // # Standbys and read-only servers
 //
-// The store connects to a server that accepts writes, among the hosts in the URL or behind one name. If several listed hosts
-// do, package primary chooses one. If there is only a standby, the database counts as unreachable, because a standby may have
-// stale data.
+// If the URL leads only to a standby, the database counts as unreachable, because a standby may have stale data.
 //
 // A primary that was made read-only still serves reads. Commits fail with [store.ErrUnavailable], and the store tries to get a
 // writable connection every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go
@@ -127,27 +118,4 @@
 //
 // With [Options.StandbyLag], the store also watches each host of the URL through a pool of its own. [Store.LoadFromStandby] reads
 // a standby that was within that lag when the primary last responded. No other method uses a standby.
-//
-// # Credentials
-//
-// Each new connection reads the password file, the TLS files and [Options.URLFile] again. Only the credentials may
-// change. If a file is unusable, names another database or changes the TLS settings, the store logs an error and uses
-// the previous credentials. A rejected login or certificate closes no open connection.
-//
-// # Durability settings
-//
-// A server with fsync=off can lose acknowledged commits, so Open rejects it unless [Options.FsyncElsewhere] is set.
-// Each new connection for commits repeats the check, because the server may have been replaced. Commits then fail with
-// [store.ErrUnavailable] and can be retried. A setting that changes during the life of a connection, which is at most an
-// hour, goes unnoticed.
-//
-// Commits wait for the disk even if the server has synchronous_commit=off; see [DurableCommit].
-//
-// # Connection poolers
-//
-// A pooler such as PgBouncer may run each transaction in a different server session, and share that session with other
-// clients. The store detects a pooler by the made-up process id that it reports. Behind a pooler, the store leaves no
-// state in the session. Statements are unnamed, and settings such as the timeout are sent in the same message as each
-// statement and last for one transaction. Each response also identifies its server, because a pooler can switch servers
-// without disconnecting its clients.
 package postgres

@@ -6,6 +6,7 @@ import (
 
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -98,7 +99,7 @@ func TestMigrationIsDurable(t *testing.T) {
 			END $$;
 			CREATE EVENT TRIGGER durable ON ddl_command_end EXECUTE FUNCTION require_durable()`)
 
-		if _, err := Migrate(background, url, Options{}); err != nil {
+		if _, err := Migrate(background, url, pg.Options{}); err != nil {
 			t.Error(err)
 		}
 	})

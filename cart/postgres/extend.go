@@ -17,7 +17,7 @@ import (
 // extend makes the missing additions to the schema. It returns the error of an essential one, and logs the first of a series
 // of other errors.
 func (s *Store) extend(ctx context.Context, mode additions.Mode) error {
-	db := s.source.openDB(s.opts)
+	db := s.source.OpenDB()
 	defer func() { _ = db.Close() }() // all work is already committed
 	result := additions.Carts.Apply(ctx, db, additions.Postgres, mode)
 	s.unmigrated.Record(result)

@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 )
 
-// wantNoWrites checks that err wraps errNoWrites and includes its message.
+// wantNoWrites checks that err wraps pg.ErrNoWrites and includes its message.
 func wantNoWrites(t *testing.T, err error) {
 	t.Helper()
-	if !errors.Is(err, errNoWrites) || !strings.Contains(err.Error(), "the server does not accept writes (standby or read-only)") {
-		t.Fatalf("got %v, want %v", err, errNoWrites)
+	if !errors.Is(err, pg.ErrNoWrites) || !strings.Contains(err.Error(), "the server does not accept writes (standby or read-only)") {
+		t.Fatalf("got %v, want %v", err, pg.ErrNoWrites)
 	}
 }
 
@@ -71,9 +72,9 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			if change.of != "SYSTEM" {
 				endSessions(t, server.URL)
 			}
-			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []store.Change{first}), errNoWrites) })
+			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []store.Change{first}), pg.ErrNoWrites) })
 			connections, begin := direct.connections(), time.Now()
-			for time.Since(begin) < 2*readOnlyRetryDelay { // like the committer, but without backoff
+			for time.Since(begin) < 2*pg.ReadOnlyRetryDelay { // like the committer, but without backoff
 				err := s.Commit(background, []store.Change{next})
 				wantNoWrites(t, err)
 				if !errors.Is(err, store.ErrUnavailable) {
@@ -83,7 +84,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			}
 			// The slack allows for reader connections. The driver opens each of them twice, because it first looks for
 			// a better server.
-			if n, limit := direct.connections()-connections, int(time.Since(begin)/readOnlyRetryDelay)+5; n > limit {
+			if n, limit := direct.connections()-connections, int(time.Since(begin)/pg.ReadOnlyRetryDelay)+5; n > limit {
 				t.Errorf("got %d connections in %v, want at most %d", n, time.Since(begin), limit)
 			}
 			other := open(t, change.url, Options{}) // a node that starts while the database is read-only
@@ -122,9 +123,9 @@ func TestFailover(t *testing.T) {
 	})
 	_, err := Open(background, standby.URL, Options{})
 	wantNoWrites(t, err)
-	_, err = Migrate(background, standby.URL, Options{})
+	_, err = Migrate(background, standby.URL, pg.Options{})
 	wantNoWrites(t, err)
-	if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
+	if m, err := Migrate(background, url, pg.Options{}); err != nil || m.To != 1 {
 		t.Errorf("got %+v, %v", m, err)
 	}
 	early := open(t, standby.URL, Options{Lazy: true})
@@ -136,7 +137,7 @@ func TestFailover(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 	}
 	wantUnavailable(t, s, b, next)
-	await(t, "Reachable does not return errNoWrites", func() bool { return errors.Is(s.Reachable(), errNoWrites) })
+	await(t, "Reachable does not return pg.ErrNoWrites", func() bool { return errors.Is(s.Reachable(), pg.ErrNoWrites) })
 	standby.Promote(t)
 	awaitReachable(t, s)
 	commitWithRetry(t, s, next)
@@ -146,46 +147,4 @@ func TestFailover(t *testing.T) {
 	if got := log.String(); strings.Count(got, "cannot reach the database") != 1 || strings.Count(got, "reachable again") != 1 {
 		t.Errorf("logged:\n%s", got)
 	}
-}
-
-// TestURLs checks that multiple hosts and IPv6 addresses are accepted, and that Address omits the credentials.
-func TestURLs(t *testing.T) {
-	for url, want := range map[string]string{
-		"postgres://cartd:sesame@db/carts":                           "db:5432/carts",
-		"postgres://cartd:sesame@a,b:5433/carts":                     "a:5432,b:5433/carts",
-		"postgres://cartd:sesame@[::1]/carts":                        "[::1]:5432/carts",
-		"postgres://cartd:sesame@[fd00::1]:5433,[fd00::2],c/carts":   "[fd00::1]:5433,[fd00::2]:5432,c:5432/carts",
-		"postgresql://cartd@/carts?host=a,fd00::2&port=1,2":          "a:1,[fd00::2]:2/carts",
-		"postgres://cartd@/carts?host=/run/postgresql&port=5432":     "/run/postgresql:5432/carts",
-		"postgres://cartd@a,b/carts?target_session_attrs=read-write": "a:5432,b:5432/carts",
-	} {
-		if err := CheckURL(url); err != nil {
-			t.Errorf("%s: %v", url, err)
-		}
-		if got, err := Address(url); got != want || err != nil {
-			t.Errorf("%s: got %s, %v, want %s", url, got, err, want)
-		}
-	}
-}
-
-// TestTargetSessionAttrs checks that target_session_attrs in the URL or the environment overrides the store's choice of
-// server.
-func TestTargetSessionAttrs(t *testing.T) {
-	const url = "postgres://cartd@a,[fd00::2]/carts"
-	wantPrimary := func(url string, opts Options, want bool) {
-		t.Helper()
-		config, err := parseURL(url)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := opts.chooseServer(config.ConnConfig, forWriting); got != want {
-			t.Errorf("%s: got %v, want %v", url, got, want)
-		}
-	}
-	wantPrimary(url, Options{}, true)
-	wantPrimary(url, Options{ReadOnly: true}, false)
-	wantPrimary(url+"?target_session_attrs=any", Options{}, false)
-	wantPrimary(url+"?target_session_attrs=standby", Options{}, false)
-	t.Setenv("PGTARGETSESSIONATTRS", "any")
-	wantPrimary(url, Options{}, false)
 }

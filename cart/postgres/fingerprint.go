@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/pg"
 )
 
 // Landmarks are the fingerprint of a database: the creation time of its tables and a few sampled rows. They distinguish
@@ -154,7 +155,7 @@ func readCreationTime(ctx context.Context, c querier) (made int64, err error) {
 	if err == nil {
 		made, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
-	if hasCode(err, "42501") || isMissingTable(err) { // 42501 is insufficient_privilege
+	if pg.HasCode(err, "42501") || pg.IsMissingTable(err) { // 42501 is insufficient_privilege
 		return 0, nil
 	}
 	return made, err
@@ -167,7 +168,7 @@ func readIdentity(ctx context.Context, c querier) (identity string, err error) {
 		identity, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[string])
 	}
 	// Class 42 is "syntax error or access rule violation", and 0A is "feature not supported".
-	if hasCode(err, "42") || hasCode(err, "0A") {
+	if pg.HasCode(err, "42") || pg.HasCode(err, "0A") {
 		return "", nil
 	}
 	return identity, err

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 const shopVersions = `CREATE TABLE goose_db_version (id SERIAL PRIMARY KEY, version_id BIGINT NOT NULL, is_applied BOOLEAN NOT NULL,
@@ -32,9 +34,9 @@ func TestSchemaOfTheShop(t *testing.T) {
 			const all = "pg_tables WHERE schemaname = current_schema()"
 			before, _ := pgtest.Count(shop, all)
 			_, openErr := Open(background, shop, Options{Lazy: true})
-			_, migrateErr := Migrate(background, shop, Options{})
+			_, migrateErr := Migrate(background, shop, pg.Options{})
 			for _, err := range []error{openErr, migrateErr} {
-				if !errors.Is(err, errForeignTables) || !strings.Contains(err.Error(), "CREATE SCHEMA") {
+				if !errors.Is(err, additions.ErrForeignTables) || !strings.Contains(err.Error(), "CREATE SCHEMA") {
 					t.Errorf("got %v", err)
 				}
 			}
@@ -71,8 +73,8 @@ func TestSharedSchema(t *testing.T) {
 	execute(t, url, "INSERT INTO goose_db_version (version_id, is_applied) VALUES (20240101120000, true)")
 	wantState(t, open(t, url, Options{}), b)
 	execute(t, url, "INSERT INTO goose_db_version (version_id, is_applied) VALUES (2, true)")
-	if _, err := Open(background, url, Options{}); !errors.Is(err, ErrNewerSchema) {
-		t.Errorf("got %v, want %v", err, ErrNewerSchema)
+	if _, err := Open(background, url, Options{}); !errors.Is(err, additions.ErrNewerSchema) {
+		t.Errorf("got %v, want %v", err, additions.ErrNewerSchema)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations/additions"
@@ -196,7 +197,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 				if err := open(t, as, Options{}).Stats().Unlisted; !errors.Is(err, additions.ErrNotPermitted) {
 					t.Errorf("Stats().Unlisted = %v, want ErrNotPermitted", err)
 				}
-				if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
+				if m, err := Migrate(background, url, pg.Options{}); err != nil || m.To != 1 {
 					t.Fatalf("migrate: %+v, %v", m, err)
 				}
 			}

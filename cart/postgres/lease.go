@@ -6,6 +6,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 )
 
 // Lease implements [store.LeaseStore].
@@ -17,13 +18,10 @@ func (s *Store) Lease(ctx context.Context) (record []byte, err error) {
 	return record, nil
 }
 
-// skipStandby is a true SQL condition that keeps its transaction from waiting for a synchronous standby.
-const skipStandby = "set_config('synchronous_commit', 'local', TRUE) IS NOT NULL"
-
 // SwapLease implements [store.LeaseStore]. It does not wait for a synchronous standby, so that a standby's outage blocks
 // no more than it has to.
 func (s *Store) SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error) {
-	swapped, err = s.swapNote(ctx, leaseNote, old, next, skipStandby)
+	swapped, err = s.swapNote(ctx, leaseNote, old, next, pg.SkipStandby)
 	if err != nil {
 		return false, fmt.Errorf("postgres: write the lease: %w", err)
 	}

@@ -9,21 +9,22 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 )
 
 // selectShared is selectRows for loads that share a statement. It returns NULL in place of a snapshot above 32 KiB, and
 // one NULL for all fragments of a cart. The response therefore has little more than 2 MiB, and no cart can hold up the
 // others. The server knows a value's length without reading the value.
-const selectShared = `SELECT id, revision, CASE WHEN octet_length(state) <= 32768 THEN state END, checksum, ` + isSynchronous + `
+const selectShared = `SELECT id, revision, CASE WHEN octet_length(state) <= 32768 THEN state END, checksum, ` + pg.IsSynchronous + `
 	FROM carts WHERE id = ANY($1)
-	UNION ALL SELECT DISTINCT id, CAST(0 AS BIGINT), CAST(NULL AS BYTEA), CAST(0 AS BIGINT), ` + isSynchronous + `
+	UNION ALL SELECT DISTINCT id, CAST(0 AS BIGINT), CAST(NULL AS BYTEA), CAST(0 AS BIGINT), ` + pg.IsSynchronous + `
 	FROM fragments WHERE id = ANY($1)`
 
 // Load returns the join of all committed changes of a cart. It is interrupted if ctx is done. The error wraps
 // [store.ErrUnavailable] if the database is currently unavailable.
 func (s *Store) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	r, err := s.loadRow(ctx, id)
-	if isCorrupt(err) {
+	if pg.IsCorrupt(err) {
 		err = damaged(id, "cannot read its rows: %w", err)
 		s.markDamaged(id, err)
 	}
@@ -65,7 +66,7 @@ func (s *Store) loadRow(ctx context.Context, id rules.ID) (r row, err error) {
 		if !shared {
 			return err
 		}
-		if r.omitted || isRejection(err) { // another cart, on a corrupt page, may have caused the rejection
+		if r.omitted || pg.IsRejection(err) { // another cart, on a corrupt page, may have caused the rejection
 			var rows map[rules.ID]row
 			rows, err = s.readForLoads(ctx, []rules.ID{id})
 			r = rows[id]
@@ -83,7 +84,7 @@ func (s *Store) endsInTime(ctx context.Context) bool {
 
 // readForLoads runs the statement of one or more loads. If there are several, it may omit rows.
 func (s *Store) readForLoads(ctx context.Context, ids []rules.ID) (rows map[rules.ID]row, err error) {
-	err = retryIfBroken(ctx, s.readers, func(ctx context.Context) (err error) {
+	err = s.readers.RetryIfBroken(ctx, func(ctx context.Context) (err error) {
 		if len(ids) == 1 {
 			rows, err = s.queryRows(ctx, s.readers, 1, selectRow, ids[0][:])
 		} else {

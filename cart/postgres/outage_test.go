@@ -18,7 +18,9 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -103,12 +105,12 @@ func TestBreakerOfStandby(t *testing.T) {
 		var probes atomic.Int64
 		b := newBreaker(discard, func(context.Context) error {
 			probes.Add(1)
-			return fmt.Errorf("connect: %w", errNoWrites)
+			return fmt.Errorf("connect: %w", pg.ErrNoWrites)
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); b.run(ctx) }()
-		b.open(0, errNoWrites)
+		b.open(0, pg.ErrNoWrites)
 		synctest.Sleep(time.Minute)
 		if n := probes.Load(); n < 60 || n > 130 {
 			t.Errorf("%d probes in a minute", n)
@@ -144,7 +146,7 @@ func wantUnavailable(t *testing.T, s *Store, b *basket, next store.Change) {
 		}
 		slices.Sort(took)
 		median, slowest := took[len(took)/2], took[len(took)-1] // a stall of the machine can delay any single call
-		if median > 100*time.Millisecond || slowest >= statementTimeout {
+		if median > 100*time.Millisecond || slowest >= s.opts.StatementTimeout {
 			t.Errorf("%s: took %v, want it to fail fast", name, took)
 		}
 	}
@@ -339,8 +341,8 @@ func TestUnsafeSuccessor(t *testing.T) {
 	server.Stop(t)
 	server.Restart(t)
 	for range 2 {
-		if err := s.Commit(background, []store.Change{next}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, ErrUnsafe) {
-			t.Fatalf("got %v, want %v and %v", err, store.ErrUnavailable, ErrUnsafe)
+		if err := s.Commit(background, []store.Change{next}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, pg.ErrUnsafe) {
+			t.Fatalf("got %v, want %v and %v", err, store.ErrUnavailable, pg.ErrUnsafe)
 		}
 	}
 	wantState(t, s, &stored)
@@ -427,14 +429,14 @@ func TestLazyWithUnusableDatabase(t *testing.T) {
 		do, undo string
 		want     error
 	}{
-		{"ALTER SYSTEM SET fsync = off", "ALTER SYSTEM SET fsync = on", ErrUnsafe},
+		{"ALTER SYSTEM SET fsync = off", "ALTER SYSTEM SET fsync = on", pg.ErrUnsafe},
 		{
 			"INSERT INTO goose_db_version (version_id, is_applied) VALUES (99, true)",
 			"DELETE FROM goose_db_version WHERE version_id = 99",
-			ErrNewerSchema,
+			additions.ErrNewerSchema,
 		},
 	} {
-		if _, err := Migrate(background, server.URL, Options{}); err != nil {
+		if _, err := Migrate(background, server.URL, pg.Options{}); err != nil {
 			t.Fatal(err)
 		}
 		execute(t, server.URL, test.do)

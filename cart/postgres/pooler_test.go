@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -78,8 +79,8 @@ func TestPoolerSessionStaysClean(t *testing.T) {
 	wantState(t, s, b)
 	copied := open(t, bouncer.URL("postgres"), Options{ReadOnly: true})
 	wantState(t, copied, b)
-	if err := copied.Commit(background, []store.Change{b.add(t, "pears")}); !errors.Is(err, errNoWrites) {
-		t.Errorf("Commit on a read-only store: got %v, want errNoWrites", err)
+	if err := copied.Commit(background, []store.Change{b.add(t, "pears")}); !errors.Is(err, pg.ErrNoWrites) {
+		t.Errorf("Commit on a read-only store: got %v, want pg.ErrNoWrites", err)
 	}
 	tx, err := s.writers.Begin(background)
 	if err != nil {
@@ -230,7 +231,7 @@ func TestPoolerFailover(t *testing.T) {
 		if err == nil && store.VersionHash(b.id, state) != store.VersionHash(b.id, b.state) {
 			t.Fatalf("got %+v, want %+v", state, b.state)
 		}
-		return errors.Is(err, errNoWrites)
+		return errors.Is(err, pg.ErrNoWrites)
 	})
 	bouncer.Lead(t, primary)
 	commitWithRetry(t, s, b.add(t, "plums"))
@@ -248,7 +249,7 @@ func TestUnsupportedPoolerSettings(t *testing.T) {
 	} {
 		url := server.Bouncer(t, "pool_mode="+test.mode).URL("postgres") + test.parameters
 		_, err := Open(background, url, Options{})
-		_, migrateErr := Migrate(background, url, Options{})
+		_, migrateErr := Migrate(background, url, pg.Options{})
 		for _, text := range []string{fmt.Sprint(err), fmt.Sprint(migrateErr)} {
 			if !strings.Contains(text, test.want) || strings.Contains(text, "\n") || strings.Count(text, test.want) != 1 {
 				t.Errorf("got %q, want …%s…", text, test.want)

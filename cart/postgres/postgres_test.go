@@ -18,8 +18,10 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 var background = context.Background()
@@ -507,8 +509,8 @@ func TestOpenTimesOut(t *testing.T) {
 func TestUnsafeServer(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t, "fsync=off")
-	if _, err := Open(background, server.URL, Options{}); !errors.Is(err, ErrUnsafe) {
-		t.Fatalf("got %v, want %v", err, ErrUnsafe)
+	if _, err := Open(background, server.URL, Options{}); !errors.Is(err, pg.ErrUnsafe) {
+		t.Fatalf("got %v, want %v", err, pg.ErrUnsafe)
 	}
 	if err := pgtest.Exec(server.URL, "SELECT 1 FROM goose_db_version"); err == nil {
 		t.Error("Open wrote to a server that it rejected")
@@ -521,21 +523,21 @@ func TestMigrate(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 4 { // concurrently, on an empty schema
 		wg.Go(func() {
-			if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
+			if m, err := Migrate(background, url, pg.Options{}); err != nil || m.To != 1 {
 				t.Errorf("got %+v, %v", m, err)
 			}
 		})
 	}
 	wg.Wait()
-	if m, err := Migrate(background, url, Options{}); err != nil || m != (Migration{1, 1}) {
+	if m, err := Migrate(background, url, pg.Options{}); err != nil || m != (additions.Migration{From: 1, To: 1}) {
 		t.Errorf("got %+v, %v", m, err)
 	}
 	execute(t, url, "INSERT INTO goose_db_version (version_id, is_applied) VALUES (99, true)")
-	if _, err := Open(background, url, Options{}); !errors.Is(err, ErrNewerSchema) {
-		t.Errorf("got %v, want %v", err, ErrNewerSchema)
+	if _, err := Open(background, url, Options{}); !errors.Is(err, additions.ErrNewerSchema) {
+		t.Errorf("got %v, want %v", err, additions.ErrNewerSchema)
 	}
-	if _, err := Migrate(background, url, Options{}); !errors.Is(err, ErrNewerSchema) {
-		t.Errorf("got %v, want %v", err, ErrNewerSchema)
+	if _, err := Migrate(background, url, pg.Options{}); !errors.Is(err, additions.ErrNewerSchema) {
+		t.Errorf("got %v, want %v", err, additions.ErrNewerSchema)
 	}
 }
 
@@ -561,7 +563,7 @@ func TestErrorClasses(t *testing.T) {
 		"":      true,
 	} {
 		err := retryable(fmt.Errorf("write: %w", &pgconn.PgError{Code: code}))
-		if isRejection(err) != objection {
+		if pg.IsRejection(err) != objection {
 			t.Errorf("%q: got %v", code, !objection)
 		}
 		if !errors.Is(err, store.ErrUnavailable) {
@@ -660,9 +662,9 @@ func TestSecrets(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%s was opened", url)
 		}
-		address, addressErr := Address(url)
-		_, migrateErr := Migrate(background, url, Options{})
-		for _, text := range []string{err.Error(), address, fmt.Sprint(addressErr), migrateErr.Error(), fmt.Sprint(CheckURL(url))} {
+		address, addressErr := pg.Address(url)
+		_, migrateErr := Migrate(background, url, pg.Options{})
+		for _, text := range []string{err.Error(), address, fmt.Sprint(addressErr), migrateErr.Error(), fmt.Sprint(pg.CheckURL(url))} {
 			if strings.Contains(text, "sesame") || strings.Contains(text, "ses/") || strings.Contains(text, ":ses") {
 				t.Errorf("%s: %s", url, text)
 			}

@@ -3,10 +3,12 @@ package postgres
 import (
 	"context"
 	"errors"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,23 +17,26 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/pg/primary"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
-func hostOf(server *pgtest.Server) string { return hostPort(server.Dir(), pgtest.Port) }
+func hostOf(server *pgtest.Server) string {
+	return net.JoinHostPort(server.Dir(), strconv.Itoa(pgtest.Port))
+}
 
 // listOf joins the URLs of proxies or poolers into one.
 func listOf(t *testing.T, urls ...string) string {
 	t.Helper()
 	var names, ports []string
 	for _, text := range urls {
-		config, err := parseURL(text)
+		src, err := pg.NewSource(text, pg.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		name, port, _ := strings.Cut(hosts(config)[0], ":")
+		name, port, _ := strings.Cut(src.Hosts()[0], ":")
 		names = append(names, strings.Replace(name, "127.0.0.1", "localhost", 1))
 		ports = append(ports, port)
 	}
@@ -52,7 +57,7 @@ func saveCart(t *testing.T, s *Store) *basket {
 func startPair(t *testing.T, settings ...string) (first, second *pgtest.Server) {
 	t.Helper()
 	first = pgtest.Start(t, settings...)
-	if _, err := Migrate(background, first.URL, Options{}); err != nil {
+	if _, err := Migrate(background, first.URL, pg.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, first.URL, "CREATE ROLE shop LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop")
@@ -64,7 +69,7 @@ func unprivileged(url string) string { return strings.Replace(url, "cartd@", "sh
 
 func wantRivals(t *testing.T, s *Store, want ...primary.Rival) {
 	t.Helper()
-	s.source.chooser.Review(background)
+	s.source.Chooser().Review(background)
 	got := s.Rivals()
 	for i := range got {
 		got[i].Incarnation = "" // it depends on the server's start time
@@ -137,7 +142,7 @@ func TestOldPrimaryReturns(t *testing.T) {
 	awaitReachable(t, s)
 	wantState(t, s, b)
 	before := restarted.Incarnation()
-	restarted.source.chooser.Review(background)
+	restarted.source.Chooser().Review(background)
 	wantState(t, restarted, b)
 	if restarted.Incarnation() == before {
 		t.Error("the incarnation is unchanged, so the node would not resave its writes")
@@ -272,7 +277,7 @@ func follow(t *testing.T, server, leader *pgtest.Server, b *basket) {
 		return err == nil
 	})
 	var standby bool
-	if err := backup.readers.scanOnlyRow(background, []any{&standby}, "SELECT pg_is_in_recovery()"); err != nil || !standby {
+	if err := backup.readers.ScanOnlyRow(background, []any{&standby}, "SELECT pg_is_in_recovery()"); err != nil || !standby {
 		t.Fatalf("a read-only store does not use the standby that is listed first; error: %v", err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"cartd/internal/base/pg"
 )
 
 var errNoProbes = errors.New("the table cartd_probes is missing, or this role may not use it; " +
@@ -32,10 +34,10 @@ func (s *Store) WriteProbe(ctx context.Context, value int64) error {
 	return s.writeProbeOn(ctx, s.writers, value)
 }
 
-func (s *Store) writeProbeOn(ctx context.Context, p *pool, value int64) error {
+func (s *Store) writeProbeOn(ctx context.Context, p *pg.Pool, value int64) error {
 	err := s.withProbes(ctx, p, func(ctx context.Context) error {
 		var usable bool // checked first, so that retries do not fill the server's log with errors
-		if err := p.scanOnlyRow(ctx, []any{&usable}, selectProbesUsable); err != nil {
+		if err := p.ScanOnlyRow(ctx, []any{&usable}, selectProbesUsable); err != nil {
 			return err
 		}
 		if !usable {
@@ -57,7 +59,7 @@ func (s *Store) writeProbeOn(ctx context.Context, p *pool, value int64) error {
 func (s *Store) FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOther bool, err error) {
 	// The writer pool leads to the database that gets the commits.
 	err = s.withProbes(ctx, s.writers, func(ctx context.Context) error {
-		return s.writers.scanOnlyRow(ctx, []any{&hasOwn, &hasOther}, selectProbes, own, other)
+		return s.writers.ScanOnlyRow(ctx, []any{&hasOwn, &hasOther}, selectProbes, own, other)
 	})
 	if err != nil {
 		return false, false, fmt.Errorf("postgres: find probes: %w", err)
@@ -67,7 +69,7 @@ func (s *Store) FindProbes(ctx context.Context, own, other int64) (hasOwn, hasOt
 
 // withProbes runs statements on p. Calls take turns, so that many peers cannot take all connections from the commits. Their
 // failures never open the circuit breaker: a missing or locked table of probes is no outage.
-func (s *Store) withProbes(ctx context.Context, p *pool, run func(context.Context) error) error {
+func (s *Store) withProbes(ctx context.Context, p *pg.Pool, run func(context.Context) error) error {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	select {
@@ -79,5 +81,5 @@ func (s *Store) withProbes(ctx context.Context, p *pool, run func(context.Contex
 	if err := s.Reachable(); err != nil {
 		return err
 	}
-	return retryIfBroken(ctx, p, run)
+	return p.RetryIfBroken(ctx, run)
 }

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 )
 
 // An entry of a review queue is a row of the fragments table, so that it needs no migration, like a note. The id names
@@ -25,7 +26,7 @@ const (
 		SELECT $1, key, cart FROM unnest($2::BIGINT[], $3::BYTEA[]) AS e (key, cart) ON CONFLICT (id, checksum) DO NOTHING`
 	selectEntries = "SELECT checksum, delta FROM fragments WHERE id = $1 AND checksum > $2 ORDER BY checksum LIMIT $3"
 	// deleteEntries does not wait for a standby. A failover that loses the deletion only repeats the review.
-	deleteEntries = "DELETE FROM fragments WHERE id = $1 AND checksum = ANY($2) AND " + skipStandby
+	deleteEntries = "DELETE FROM fragments WHERE id = $1 AND checksum = ANY($2) AND " + pg.SkipStandby
 
 	selectInRange = "SELECT id FROM carts WHERE id > $1 AND id <= $2"
 	// selectReviewable compares the kind in a form that keeps the planner from using the label indexes.
@@ -111,7 +112,7 @@ func (s *Store) Reviewable(ctx context.Context, after, last rules.ID) (ids []rul
 	if labels {
 		ids, err = s.queryIDs(ctx, selectReviewable, after[:], last[:], int(rules.GuestCart))
 	}
-	if !labels || isMissingColumn(err) {
+	if !labels || pg.IsMissingColumn(err) {
 		ids, err = s.queryIDs(ctx, selectInRange, after[:], last[:])
 	}
 	if err != nil {

@@ -11,16 +11,17 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 )
 
 // selectRows reads snapshots and fragments in one statement, so that it sees a consistent state. A fragment that is
 // concurrently moved into a snapshot appears in one of the two.
-const selectRows = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = ANY($1)
-	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = ANY($1)`
+const selectRows = `SELECT id, revision, state, checksum, ` + pg.IsSynchronous + ` FROM carts WHERE id = ANY($1)
+	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + pg.IsSynchronous + ` FROM fragments WHERE id = ANY($1)`
 
 // selectRow is selectRows for one cart. The server reuses its plan, whereas it plans an array of one id each time.
-const selectRow = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = $1
-	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = $1`
+const selectRow = `SELECT id, revision, state, checksum, ` + pg.IsSynchronous + ` FROM carts WHERE id = $1
+	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + pg.IsSynchronous + ` FROM fragments WHERE id = $1`
 
 // row holds the stored snapshot and fragments of one cart.
 type row struct {
@@ -65,7 +66,7 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[rule
 func (s *Store) queryRows(ctx context.Context, c querier, carts int, statement string, arg any) (map[rules.ID]row, error) {
 	all, synchronous, err := scanRows(ctx, c, carts, statement, arg)
 	if len(all) > 0 {
-		s.writers.synchronous.Store(synchronous)
+		s.synchronous.Store(synchronous)
 	}
 	return all, err
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"cartd/cart/store"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
@@ -32,4 +34,33 @@ func TestAfterAStall(t *testing.T) {
 	if w.statements > 50 {
 		t.Errorf("got %d statements, want at most 50", w.statements)
 	}
+}
+
+// TestPausedReader stops reading in the middle of a large result. A node may lose that session, but a command must not.
+func TestPausedReader(t *testing.T) {
+	t.Parallel()
+	_, url := pgtest.StartOnTCP(t)
+	url += "&statement_timeout=0"
+	startReading := func(s *Store) pgx.Rows {
+		rows, err := s.readers.Query(background, "SELECT repeat('x', 10000) FROM generate_series(1, 10000)")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(rows.Close)
+		return rows
+	}
+	command, node := open(t, url, Options{}), open(t, url, Options{ReadsPromptly: true})
+	saved := saveCart(t, node)
+
+	ofCommand, ofNode := startReading(command), startReading(node)
+	<-time.After(time.Minute) // well over tcp_user_timeout; the kernel's clock cannot be faked
+	ofCommand.Close()
+	ofNode.Close()
+
+	if err := ofCommand.Err(); err != nil {
+		t.Errorf("the command lost its session: %v", err)
+	}
+	t.Logf("the node's read, which depends on the kernel: %v", ofNode.Err())
+	wantState(t, node, saved)
+	wantState(t, node, saveCart(t, node))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations/additions"
@@ -198,18 +199,17 @@ func TestFrozenMigrationLosesItsLocks(t *testing.T) {
 	onEachRoute(t, func(t *testing.T, url string) {
 		live, b := open(t, url, Options{}), newBasket()
 		freezer := pgtest.NewFreezer(t, url)
-		dead, err := NewSidecar(freezer.URL, Options{})
+		dead, err := pg.NewSource(freezer.URL, pg.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer dead.Close()
 		schema := fstest.MapFS{"00001_lock.sql": {Data: []byte("-- +goose Up\nLOCK TABLE carts;\nSELECT 'locked';\n")}}
 		frozen := freezer.FreezeBefore(func(m pgtest.Message) bool { return bytes.Contains(m.Body, []byte("'locked'")) })
 		var migrating sync.WaitGroup
 		defer migrating.Wait()
 		defer freezer.Thaw()
 		migrating.Go(func() {
-			if _, err := dead.Migrate(background, schema, "cartd_test_versions"); err == nil {
+			if _, err := additions.MigrateNumbered(background, dead, schema, "cartd_test_versions"); err == nil {
 				t.Error("the migration succeeded without its transaction")
 			}
 		})
@@ -226,11 +226,10 @@ func TestFrozenAdditionLosesItsLocks(t *testing.T) {
 		defer live.Close()
 		execute(t, url, "DROP INDEX carts_by_label")
 		freezer := pgtest.NewFreezer(t, url)
-		dead, err := NewSidecar(freezer.URL, Options{})
+		dead, err := pg.NewSource(freezer.URL, pg.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer dead.Close()
 		db := dead.OpenDB()
 		defer db.Close()
 		frozen := freezer.FreezeBefore(func(m pgtest.Message) bool { return bytes.HasPrefix(m.Body, []byte("commit")) })
@@ -314,7 +313,7 @@ func TestReaperSparesOtherSessions(t *testing.T) {
 	}
 	want := pids[:len(pids)-1]
 	for deadline := time.Now().Add(time.Minute); len(running()) == len(pids) && time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
-		if _, err := s.reaper.reap(background); err != nil {
+		if _, err := s.reaper.Reap(background); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/pg/primary"
 	"cartd/internal/base/retry"
 )
@@ -61,7 +62,7 @@ type writtenProbe struct {
 // standby is one server of the URL, which may also be the primary.
 type standby struct {
 	address string
-	pool    *pool
+	pool    *pg.Pool
 	loads   atomic.Int64 // that have succeeded
 
 	mu       sync.Mutex
@@ -75,30 +76,14 @@ func newStandbys(s *Store) (*standbys, error) {
 	if all.lag <= 0 || s.hosts < 2 {
 		return all, nil
 	}
-	for _, address := range hosts(s.source.config) {
-		opts := s.opts
-		opts.ReadOnly, opts.onlyServer = true, address
-		config := s.source.config.Copy()
-		config.MaxConns, config.MinConns, config.MinIdleConns = int32(opts.Readers), 0, 0
-		config.ConnConfig.ValidateConnect = nil // target_session_attrs is meant for the primary
-		p, err := newSizedPool(s.source, config, opts, forReading, func(context.Context, *pgx.Conn) error { return nil })
+	for _, address := range s.source.Hosts() {
+		p, err := s.source.NewStandbyPool(address, s.opts.Readers)
 		if err != nil {
 			return all, err
 		}
 		all.servers = append(all.servers, &standby{address: address, pool: p, err: errLagUnknown})
 	}
 	return all, nil
-}
-
-// beginOnStandby is like begin, and overrides the default isolation level, because a standby rejects every serializable query. A
-// pooler would pass that setting on to other clients.
-func (p *pool) beginOnStandby(ctx context.Context, c *pgx.Conn, keepAlives settings) error {
-	err := pgx.BeginTxFunc(ctx, c, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(pgx.Tx) error { return p.begin(ctx, c, keepAlives) })
-	if err != nil || p.pooled.Load() {
-		return err
-	}
-	_, err = c.Exec(ctx, "SET default_transaction_isolation = 'read committed'")
-	return err
 }
 
 // start starts the background work, which ends with ctx.
@@ -198,7 +183,7 @@ func (all *standbys) check(ctx context.Context, server *standby, outage bool) (u
 	defer cancel()
 	var inRecovery bool
 	var present []int64
-	err = retryIfBroken(ctx, server.pool, func(ctx context.Context) error {
+	err = server.pool.RetryIfBroken(ctx, func(ctx context.Context) error {
 		rows, err := server.pool.Query(ctx, selectStandbyProbes, values)
 		if err != nil {
 			return err
@@ -234,7 +219,7 @@ func (server *standby) recordLoad(err error, loadsBefore int64) {
 	switch {
 	case err == nil:
 		server.loads.Add(1)
-	case isUnreachable(err), isClientTimeout(err) && !busy:
+	case pg.IsUnreachable(err), pg.IsClientTimeout(err) && !busy:
 		server.record(0, err)
 	}
 }
@@ -304,5 +289,5 @@ func (s *Store) Standby() (address string, listed bool, _ error) {
 	if _, err := s.standbys.recentProbes(); err != nil {
 		return "", true, err
 	}
-	return "", true, oneLine{errors.Join(reasons...)}
+	return "", true, pg.OneLine(errors.Join(reasons...))
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"cartd/internal/base/pg"
 )
 
 // Stats holds a store's counters since Open and its current state, for metrics.
@@ -62,9 +64,9 @@ func (s *Store) Reachable() error { return s.breaker.reason() }
 
 // AllowedConns returns the server's max_connections, less the reserved ones. It returns 0 before the first connection and
 // behind a pooler. It does not query the database.
-func (s *Store) AllowedConns() int { return int(s.readers.allowed.Load()) }
+func (s *Store) AllowedConns() int { return s.readers.AllowedConns() }
 
-func poolStats(p *pool) Pool {
+func poolStats(p *pg.Pool) Pool {
 	stats := p.Stat()
 	return Pool{
 		Used: int(stats.AcquiredConns()), Idle: int(stats.IdleConns()), Max: int(stats.MaxConns()),

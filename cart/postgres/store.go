@@ -10,27 +10,20 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	cartsource "cartd/cart/internal/source"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/migrations/additions"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.
 type Options struct {
-	// Logger receives events that are not returned to any caller, such as damaged carts, outages and unprotected
-	// connections. Default: no logging.
-	Logger *slog.Logger
-	// URLFile is the file that the URL was read from with [ReadURLFile], if any. Each new connection takes its user and
-	// password from that file. The password file and the TLS files are read for each new connection in any case.
-	URLFile string
-	// ConnectTimeout bounds the time to establish a connection. Default: 2 s.
-	ConnectTimeout time.Duration
-	// StatementTimeout bounds how long a statement may take. Default: 2 s.
-	StatementTimeout time.Duration
+	// Options configure the connections. Their logger also receives damaged carts and outages. With ReadOnly, Open fails if
+	// the schema is not up to date, and Commit and Purge always fail.
+	pg.Options
+
 	// Readers is the number of connections that Load may use at once. Further loads share statements. Default: 4.
 	Readers int
 	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
@@ -44,37 +37,12 @@ type Options struct {
 	// Lazy makes Open succeed even if the database is unreachable. The store then behaves as during an outage, and
 	// completes its setup when the database becomes reachable. Default: Open fails.
 	Lazy bool
-	// ReadOnly prevents all writes. Open fails if the schema is not up to date, and Commit and Purge always fail. A
-	// read-only store also accepts a standby, and a server that can lose commits.
-	ReadOnly bool
-	// FsyncElsewhere accepts a server that runs with fsync=off, because its storage makes commits durable by other
-	// means. Default: Open rejects such a server.
-	FsyncElsewhere bool
-	// GenericPlans makes a [Sidecar] plan each statement once per connection. PostgreSQL would otherwise plan it for each of its
-	// first five runs, and for every run with a short list.
-	GenericPlans bool
-	// FewRoundTrips makes a [Sidecar] keep a spare connection, and prepare statements in the round trip that runs them. The Go
-	// type of each argument then determines its SQL type, as int64 does BIGINT, and results must have a binary format.
-	FewRoundTrips bool
-	// ReadsPromptly means that the process never pauses while it reads a result, as a backup into a pipe may. The server then
-	// also ends a session whose results it cannot deliver. Default: it only probes idle connections.
-	ReadsPromptly bool
-	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
-	Tracer pgx.QueryTracer
 
-	onlyServer string        // the host:port to which a pool is restricted, or empty
-	foldAfter  time.Duration // for tests
+	foldAfter time.Duration // for tests
 }
 
-const (
-	defaultConnectTimeout = 2 * time.Second
-	statementTimeout      = 2 * time.Second
-)
-
 func (o Options) withDefaults() Options {
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, defaultConnectTimeout)
-	o.StatementTimeout = cmp.Or(o.StatementTimeout, statementTimeout)
+	o.Options = o.WithDefaults()
 	o.Readers = cmp.Or(o.Readers, defaultReaders)
 	return o
 }
@@ -90,14 +58,14 @@ const defaultReaders = 4
 type Store struct {
 	opts   Options
 	log    *slog.Logger
-	source *source
+	source *pg.Source
 	hosts  int // number of hosts in the URL
 
 	closed   atomic.Bool
-	writers  *pool // separate from readers, so that loads cannot delay commits
-	readers  *pool
+	writers  *pg.Pool // separate from readers, so that loads cannot delay commits
+	readers  *pg.Pool
 	loads    loadQueue
-	reaper   *reaper
+	reaper   *pg.Reaper
 	standbys *standbys
 
 	probeTurn chan struct{} // semaphore of withProbes
@@ -113,6 +81,8 @@ type Store struct {
 
 	fingerprint  atomic.Pointer[Landmarks]
 	timesEmptied atomic.Int64 // added to the incarnation
+
+	synchronous atomic.Bool // commits wait for a standby, as last observed
 
 	hasLabelColumns atomic.Bool
 	// hasEmailIndex is set while labels include email hashes. Without the indexes, stale hashes would never be removed.
@@ -145,12 +115,12 @@ type Store struct {
 var _ store.Store = (*Store)(nil)
 
 // Open opens the store at a URL like postgres://user:password@host:5432/database, and brings its schema up to date. The
-// error wraps [ErrNewerSchema] or [ErrUnsafe] if the database must not be used. Errors never contain the password.
+// error wraps [additions.ErrNewerSchema] or [pg.ErrUnsafe] if the database must not be used. Errors never contain the password.
 //
 // The caller must close the store.
 func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	opts = opts.withDefaults()
-	src, err := newSource(url, opts)
+	src, err := pg.NewSource(url, opts.Options)
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open: %w", err)
 	}
@@ -161,7 +131,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		opts:       opts,
 		log:        opts.Logger,
 		source:     src,
-		hosts:      len(hosts(src.config)),
+		hosts:      len(src.Hosts()),
 		limit:      maxStatementLimit,
 		slow:       make(map[rules.ID]bool),
 		damaged:    make(map[rules.ID]bool),
@@ -179,21 +149,21 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
 		s.standbys.start(running, &s.running)
-		s.running.Go(func() { src.chooser.Watch(running) })
+		s.running.Go(func() { src.Chooser().Watch(running) })
 		s.running.Go(func() { s.labelLoop(running) })
-		s.running.Go(func() { s.reaper.run(running) })
+		s.running.Go(func() { s.reaper.Run(running) })
 		s.running.Go(func() { s.foldLoop(running, cmp.Or(opts.foldAfter, foldAfter)) })
 	}
 	return s, nil
 }
 
 func (s *Store) open(ctx context.Context) (err error) {
-	s.writers, err = newPool(s.source, s.opts, writers, forWriting, s.opts.checkConnection)
+	s.writers, err = s.source.NewWriters(writers)
 	if err != nil {
 		return err
 	}
-	s.reaper = newReaper(s.writers, s.opts)
-	s.readers, err = newPool(s.source, s.opts, s.opts.Readers, forReading, s.identify)
+	s.reaper = pg.NewReaper(s.writers)
+	s.readers, err = s.source.NewReaders(s.opts.Readers, s.identify)
 	if err != nil {
 		return err
 	}
@@ -202,7 +172,8 @@ func (s *Store) open(ctx context.Context) (err error) {
 		return err
 	}
 	err = s.setUp(ctx)
-	if s.opts.Lazy && ctx.Err() == nil && mayBeSetUpLater(err) {
+	mayBeSetUpLater := err != nil && !additions.IsMisconfigured(err)
+	if s.opts.Lazy && ctx.Err() == nil && mayBeSetUpLater {
 		s.breaker.open(0, err)
 		return nil
 	}
@@ -217,10 +188,10 @@ func (s *Store) setUp(ctx context.Context) error {
 	// Check the settings first, so that nothing is written to an unsafe server.
 	checking, cancel := s.withTimeout(ctx)
 	defer cancel()
-	if err := s.opts.checkServer(checking, s.readers, s.log); err != nil {
+	if err := s.readers.CheckServer(checking); err != nil {
 		return err
 	}
-	if _, err := migrate(ctx, s.source, s.opts); err != nil {
+	if _, err := migrate(ctx, s.source); err != nil {
 		return err
 	}
 	s.extendAtStartup(ctx)
@@ -236,7 +207,7 @@ func (s *Store) Close() error {
 	s.closed.Store(true)
 	s.stop()
 	s.running.Wait()
-	for _, p := range [...]*pool{s.writers, s.readers} {
+	for _, p := range [...]*pg.Pool{s.writers, s.readers} {
 		if p != nil {
 			p.Close()
 		}
@@ -255,22 +226,12 @@ func (s *Store) read(ctx context.Context, query func(context.Context, querier) e
 
 // runIdempotent calls run through the circuit breaker, with a timeout. If the connection is broken, it resets p and
 // retries once, so run must be idempotent.
-func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Context) error) error {
+func (s *Store) runIdempotent(ctx context.Context, p *pg.Pool, run func(context.Context) error) error {
 	return s.withBreaker(ctx, func() error {
 		waiting, cancel := s.withTimeout(ctx)
 		defer cancel()
-		return retryIfBroken(waiting, p, run)
+		return p.RetryIfBroken(waiting, run)
 	})
-}
-
-// retryIfBroken calls run. If the connection is broken, it resets p and calls run once more.
-func retryIfBroken(ctx context.Context, p *pool, run func(context.Context) error) error {
-	err := run(ctx)
-	if err != nil && isBrokenConn(err) { // a server restart breaks all pooled connections
-		p.Reset()
-		err = run(ctx)
-	}
-	return err
 }
 
 // The service finds these capabilities at run time, so only this list makes a renamed method a compile error.

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -103,7 +104,7 @@ func (r *sweepRun) must(err error) {
 	}
 }
 
-func (r *sweepRun) exec(p *pool, statement string, args ...any) {
+func (r *sweepRun) exec(p *pg.Pool, statement string, args ...any) {
 	r.Helper()
 	_, err := p.Exec(background, statement, args...)
 	r.must(err)
@@ -176,7 +177,7 @@ func (r *sweepRun) withFaults(call func() error) (err error) {
 	default:
 	}
 
-	if isClientTimeout(err) {
+	if pg.IsClientTimeout(err) {
 		r.Fatalf("a statement hung: %v", err)
 	}
 

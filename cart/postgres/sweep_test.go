@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
@@ -97,8 +98,10 @@ func wantStatements(t *testing.T, statements []string, parts ...string) {
 func listStatements(statements []string) string {
 	var list strings.Builder
 	for i, sql := range statements {
-		sql = strings.TrimPrefix(sql, setForTransaction+"; ")
-		sql = strings.TrimPrefix(sql, selectDurableCommit+"; ")
+		if strings.HasPrefix(sql, "SELECT pg_is_in_recovery()") { // the settings that precede each statement behind a pooler
+			_, sql, _ = strings.Cut(sql, "; ")
+		}
+		sql = strings.TrimPrefix(sql, pg.SelectDurableCommit+"; ")
 		fmt.Fprintf(&list, "%3d %.70s\n", i+1, strings.Join(strings.Fields(sql), " "))
 	}
 	return list.String()

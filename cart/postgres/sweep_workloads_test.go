@@ -18,7 +18,7 @@ var workloads = []struct {
 	{"race", loseRaceWhileFolding, []string{lockRows, insertFragments, deleteFragments}},
 	{"erasure", eraseDuringWrites, []string{lockRows, erasureID, deleteFragments}},
 	{"rejection", commitWithRejectedCart, []string{"lock_timeout", "rollback"}},
-	{"lock", commitWithLockedRow, []string{terminateStalled, selectLocked}},
+	{"lock", commitWithLockedRow, []string{"pg_terminate_backend", selectLocked}},
 	{"timeouts", commitWithSlowCarts, []string{selectLocked}},
 }
 

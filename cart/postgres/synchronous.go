@@ -2,64 +2,17 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
 
-// With a synchronous standby, PostgreSQL commits locally and then waits for the standby. A cancel request or a restart ends
-// that wait and makes the commit visible, although a failover would lose it. So a row that can be read is not known to be
-// durable. To confirm it, a later transaction locks a row: that writes WAL, and its commit waits until the standby has all
-// earlier WAL too.
-
-// isSynchronous is the SQL condition that commits wait for a standby. Cluster managers change it at run time.
-const isSynchronous = "coalesce(current_setting('synchronous_standby_names', TRUE), '') <> ''"
-
-var errUnconfirmed = errors.New("the wait for the synchronous standby was canceled; the commit may be on the primary only")
-
-// canceledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as
-// successful, with only a warning.
-type canceledWaits struct{ count atomic.Int64 }
-
-func (w *canceledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
-	if n.Routine == "SyncRepWaitForLSN" { // the message itself may be translated
-		w.count.Add(1)
-		c.CustomData()[waitCanceled] = true
-	}
-}
-
-// waitCanceled is the CustomData key that marks a connection on which a wait for the standby was canceled.
-const waitCanceled = "cartd: wait cancelled"
-
-// takeCanceledWait returns an error if a wait for the standby was canceled on c since the last call.
-func takeCanceledWait(c *pgconn.PgConn) error {
-	if c.CustomData()[waitCanceled] == nil {
-		return nil
-	}
-	delete(c.CustomData(), waitCanceled)
-	return errUnconfirmed
-}
-
-// guard runs f, which may use any connection of the pool, and fails if a wait for the standby was canceled meanwhile.
-// If that was another caller's wait, the only cost is a retry.
-func (w *canceledWaits) guard(f func() error) error {
-	before := w.count.Load()
-	err := f()
-	if err == nil && w.count.Load() != before {
-		return errUnconfirmed
-	}
-	return err
-}
-
 // Synchronous implements [store.SynchronousStore].
-func (s *Store) Synchronous() bool { return s.writers.synchronous.Load() }
+func (s *Store) Synchronous() bool { return s.synchronous.Load() }
 
 // unchangedRow is a row that already has the changes of a commit.
 type unchangedRow struct {
@@ -93,12 +46,6 @@ func confirmRows(ctx context.Context, c querier, unchanged []unchangedRow) (chan
 		changed = append(changed, u.p)
 	}
 	return changed, nil
-}
-
-// QueueConfirmation adds a statement to a transaction of [Sidecar.Transact], so that its success proves the durability of
-// everything that the transaction has read. The table must have a row. Without a synchronous standby nothing is written.
-func QueueConfirmation(b *pgx.Batch, table string) {
-	b.Queue("SELECT 1 FROM " + pgx.Identifier{table}.Sanitize() + " WHERE " + isSynchronous + " LIMIT 1 FOR KEY SHARE")
 }
 
 // selectReplication returns whether there are standbys, the primary's WAL position, and the lowest position of any

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"cartd/internal/base/pg"
 )
 
 // Unused reports whether the database at a URL has no cart, and no record of a restore, an acceptance or a loss of its carts.
@@ -18,7 +20,7 @@ func Unused(ctx context.Context, url string) (bool, error) {
 		return true, nil
 	}
 
-	db, err := NewSidecar(url, Options{ReadOnly: true})
+	db, err := pg.Open(url, pg.DBOptions{ReadOnly: true})
 	if err != nil {
 		return false, err
 	}

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/pg"
 )
 
 const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2 ORDER BY id LIMIT $3"
@@ -81,9 +82,9 @@ func (s *Store) States(ctx context.Context, ids []rules.ID, maxBytes int) (state
 		return err
 	})
 	switch {
-	case isCorrupt(err) && len(ids) > 1:
+	case pg.IsCorrupt(err) && len(ids) > 1:
 		return s.States(ctx, ids[:len(ids)/2], maxBytes)
-	case isCorrupt(err):
+	case pg.IsCorrupt(err):
 		return []*crdt.State{nil}, nil
 	case err != nil:
 		return nil, fmt.Errorf("postgres: read states: %w", err)

@@ -86,7 +86,7 @@ func TestViewsCannotBeCreated(t *testing.T) {
 	execute(t, url, "CREATE FUNCTION cartd_rows() RETURNS INTEGER LANGUAGE SQL AS 'SELECT 1'")
 	var log strings.Builder
 	opts := Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	if _, err := Migrate(background, url, opts); err != nil || !strings.Contains(log.String(), "add views") {
+	if _, err := Migrate(background, url, opts.Options); err != nil || !strings.Contains(log.String(), "add views") {
 		t.Errorf("got %v and the log %q, want only a warning", err, log.String())
 	}
 	s := open(t, url, Options{})

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/node"
 )
 
@@ -15,7 +15,7 @@ func printImplicitTLS(w io.Writer, c node.Config) {
 		{databaseURLFlag, c.DatabaseURL},
 		{ledgerURLFlag, c.Checkout.LedgerURL},
 	} {
-		if text := postgres.DescribeImplicitTLS(database.url); text != "" {
+		if text := pg.DescribeImplicitTLS(database.url); text != "" {
 			fmt.Fprintf(w, "note: --%s %s\n", database.flag, text)
 		}
 	}

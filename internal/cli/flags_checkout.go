@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartd/cart/postgres"
 	"cartd/cart/rules"
+	"cartd/internal/base/pg"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
@@ -81,7 +81,7 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 }
 
 func checkLedgerURL(url string) error {
-	if err := postgres.CheckURL(url); err != nil {
+	if err := pg.CheckURL(url); err != nil {
 		return fmt.Errorf("--%s is %w", ledgerURLFlag, err) // err never contains the password
 	}
 	return nil

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
 	"cartd/internal/ops/restore"
@@ -108,7 +108,7 @@ func warnIfRetired(w io.Writer, dir string) {
 }
 
 func checkDatabaseURL(url string) error {
-	if err := postgres.CheckURL(url); err != nil {
+	if err := pg.CheckURL(url); err != nil {
 		return fmt.Errorf("--database-url is %w", err) // err never contains the password
 	}
 	return nil
@@ -184,11 +184,11 @@ func readURLFiles(flags *pflag.FlagSet) error {
 		case file == "":
 			return fmt.Errorf("--%s must not be empty", fileFlag)
 		}
-		url, err := postgres.ReadURLFile(file)
+		url, err := pg.ReadURLFile(file)
 		if err != nil {
 			return fmt.Errorf("--%s: %w", fileFlag, err)
 		}
-		if err := postgres.CheckURL(url); err != nil {
+		if err := pg.CheckURL(url); err != nil {
 			return fmt.Errorf("--%s: the URL in %s is %w", fileFlag, file, err)
 		}
 		if err := flags.Set(flag, url); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/migrations/additions"
 )
 
@@ -52,7 +53,7 @@ func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 	carts := migrationReport{url: url, subject: "the schema", schemas: []*additions.Schema{additions.Carts}}
 	if url != "" {
 		var err error
-		carts.Migration, err = postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log, URLFile: files.database})
+		carts.Migration, err = postgres.Migrate(cmd.Context(), url, pg.Options{Logger: log, URLFile: files.database})
 		if err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 
 // migrationReport describes one database after its migration.
 type migrationReport struct {
-	postgres.Migration
+	additions.Migration
 	url     string
 	subject string
 	schemas []*additions.Schema
@@ -89,7 +90,7 @@ type migrationReport struct {
 
 // write prints the version of the schema, the parts that are still missing, and how to add them.
 func (r migrationReport) write(cmd *cobra.Command, urlFile string) error {
-	address, err := postgres.Address(r.url)
+	address, err := pg.Address(r.url)
 	if err != nil {
 		return err
 	}
@@ -115,12 +116,12 @@ func (r migrationReport) write(cmd *cobra.Command, urlFile string) error {
 
 // missing returns a line for each incomplete addition, followed by the remedies. It returns "" if the schemas are complete.
 func (r migrationReport) missing(ctx context.Context, urlFile string) (string, error) {
-	sidecar, err := postgres.NewSidecar(r.url, postgres.Options{URLFile: urlFile, ReadOnly: true})
+	pool, err := pg.Open(r.url, pg.DBOptions{URLFile: urlFile, ReadOnly: true})
 	if err != nil {
 		return "", err
 	}
-	defer sidecar.Close()
-	db := sidecar.OpenDB()
+	defer pool.Close()
+	db := pool.Source().OpenDB()
 	defer db.Close() //nolint:errcheck // only read
 
 	var parts, remedies []string

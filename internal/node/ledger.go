@@ -11,9 +11,9 @@ import (
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
 	"cartd/internal/base/fileutil"
+	"cartd/internal/base/pg"
 )
 
 // HasLedger reports whether the node has a ledger. It has one if LedgerURL is set, or if all nodes share its store. The
@@ -82,7 +82,7 @@ func (u unopenedLedger) ID() (string, error)                              { retu
 func (unopenedLedger) Close() error                                       { return nil }
 
 func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (l *sqlledger.Ledger, at string, err error) {
-	at, err = postgres.Address(url)
+	at, err = pg.Address(url)
 	if err != nil {
 		return nil, "", err
 	}

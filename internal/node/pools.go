@@ -24,5 +24,5 @@ func (n *Node) poolStatus(doc *status.Document) (pools []status.Pool) {
 	return append(pools, ledger)
 }
 
-// serverOf removes the database's name from a [postgres.Address].
+// serverOf removes the database's name from a [pg.Address].
 func serverOf(address string) string { return address[:max(0, strings.LastIndex(address, "/"))] }

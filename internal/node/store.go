@@ -15,6 +15,7 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
 	"cartd/internal/base/fileutil"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/retry"
 )
 
@@ -33,7 +34,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	n.storeLocation, err = postgres.Address(c.DatabaseURL)
+	n.storeLocation, err = pg.Address(c.DatabaseURL)
 	if err != nil {
 		return err
 	}
@@ -75,11 +76,11 @@ func (n *Node) databaseErr() error {
 // firstLoginErr returns an error if the database or the ledger has rejected every login since the node started. Such a
 // node is not ready, so that a rollout with wrong settings stops at its first node.
 func (n *Node) firstLoginErr() error {
-	if err := n.databaseErr(); errors.Is(err, postgres.ErrFirstLogin) {
+	if err := n.databaseErr(); errors.Is(err, pg.ErrFirstLogin) {
 		return err
 	}
 	if n.sales.ledger != nil {
-		if _, err := n.sales.ledger.ID(n.running); errors.Is(err, postgres.ErrFirstLogin) { // needs no round trip
+		if _, err := n.sales.ledger.ID(n.running); errors.Is(err, pg.ErrFirstLogin) { // needs no round trip
 			return err
 		}
 	}

@@ -5,12 +5,13 @@ import (
 
 	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 )
 
 func (d database) migrateCarts() {
 	d.Helper()
-	_, err := postgres.Migrate(d.Context(), d.url, postgres.Options{})
+	_, err := postgres.Migrate(d.Context(), d.url, pg.Options{})
 	d.check(err)
 }
 

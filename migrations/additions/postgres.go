@@ -16,7 +16,7 @@ type postgres struct{}
 
 func (postgres) selectState(s *Schema) string { return s.selectState }
 
-// selectPostgresState builds the query of [Schema.SelectState]. It looks only in the PostgreSQL schema of the released
+// selectPostgresState builds the query of [Schema.SelectState]. It looks only in the PostgreSQL schema of the base
 // tables, because the search path may also lead to another installation's.
 func selectPostgresState(s *Schema) string {
 	names := []string{s.model, s.lastIndex, s.versions}
@@ -71,7 +71,7 @@ func lockTables(tables []string, mode Mode) string {
 }
 
 // lock takes the mutex last, so that its holder never waits long. It also limits the search path to the PostgreSQL schema
-// of the released tables.
+// of the base tables.
 func (postgres) lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string, mode Mode) error {
 	lockMutex := waitPatiently + "SELECT 1 FROM " + s.mutex + " FOR NO KEY UPDATE;"
 	limitPath := "SELECT set_config('search_path', relnamespace::REGNAMESPACE::TEXT, TRUE)" + ofModel(s)

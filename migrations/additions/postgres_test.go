@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
 
-	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations"
@@ -36,21 +36,20 @@ func TestMain(m *testing.M) {
 // database holds both schemas.
 type database struct {
 	*testing.T
-	url     string
-	sidecar *postgres.Sidecar
-	db      *sql.DB
+	url    string
+	source *pg.Source
+	db     *sql.DB
 }
 
 func connect(t *testing.T, url string) database {
 	t.Helper()
-	sidecar, err := postgres.NewSidecar(url, postgres.Options{})
+	source, err := pg.NewSource(url, pg.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(sidecar.Close)
-	db := sidecar.OpenDB()
+	db := source.OpenDB()
 	t.Cleanup(func() { _ = db.Close() })
-	return database{t, url, sidecar, db}
+	return database{t, url, source, db}
 }
 
 // create runs only the numbered migrations.
@@ -60,7 +59,7 @@ func create(t *testing.T, url string) database {
 	migrate := func(files fs.FS, dir, versions string) {
 		schema, err := fs.Sub(files, dir)
 		d.check(err)
-		_, err = d.sidecar.Migrate(t.Context(), schema, versions)
+		_, err = additions.MigrateNumbered(t.Context(), d.source, schema, versions)
 		d.check(err)
 	}
 	migrate(migrations.Postgres, "postgres", "goose_db_version")

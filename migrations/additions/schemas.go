@@ -6,19 +6,19 @@ import (
 	"cartd/migrations"
 )
 
-// Schema is a released schema with its additions.
+// Schema is a base schema with its additions.
 type Schema struct {
 	Additions []Addition // in the order of their versions, which start at 1
 
-	// base lists the released tables.
+	// base lists the base tables.
 	base []string
-	// model is the released table whose owner may extend the schema. New tables get its owner, its privileges and its
+	// model is the base table whose owner may extend the schema. New tables get its owner, its privileges and its
 	// PostgreSQL schema.
 	model string
-	// mutex is a small released table. Processes take turns by locking its rows, because IF NOT EXISTS does not wait for a
+	// mutex is a small base table. Processes take turns by locking its rows, because IF NOT EXISTS does not wait for a
 	// concurrent creation, and CockroachDB ignores advisory locks.
 	mutex string
-	// lastIndex is the released index that pg_restore drops first and creates last, because it goes by their names. While the
+	// lastIndex is the base index that pg_restore drops first and creates last, because it goes by their names. While the
 	// index is missing, a restore may be running, which would fail on anything that already exists.
 	lastIndex string
 	// versions is the name of the version table.

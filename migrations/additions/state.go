@@ -13,15 +13,15 @@ var (
 	ErrPending = errors.New("the addition has not been made yet")
 	// ErrNotPermitted means that the role lacks a privilege.
 	ErrNotPermitted = errors.New("this role may not add to the schema; run cartd migrate as the owner of the tables")
-	// ErrRestoring means that a released index is missing, as it is during a restore.
+	// ErrRestoring means that a base index is missing, as it is during a restore.
 	ErrRestoring = errors.New("a dump may be being restored, because an index is missing")
 )
 
 // These facts are part of a [State] beside the names of objects.
 const (
-	isOwner     = "is owner"      // the role may alter the released tables
+	isOwner     = "is owner"      // the role may alter the base tables
 	mayCreate   = "may create"    // the role may create objects in their PostgreSQL schema
-	mayHandOver = "may hand over" // the role can make its new objects belong to the owner of the released tables
+	mayHandOver = "may hand over" // the role can make its new objects belong to the owner of the base tables
 	isForeign   = " is foreign"   // follows the name of a table that the role may not alter
 )
 

@@ -1,5 +1,5 @@
 // Package postgres stores the checkout ledger in a PostgreSQL database, which may also hold a region's carts. It
-// connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
+// connects through package internal/base/pg, directly or through a pooler. Each transaction takes one round
 // trip, even on a connection that has not run its statements before.
 //
 // # Synchronous standbys

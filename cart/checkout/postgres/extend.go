@@ -20,7 +20,7 @@ const (
 )
 
 func (w *watched) apply(ctx context.Context, mode additions.Mode) additions.Result {
-	db := w.db.OpenDB()
+	db := w.db.Source().OpenDB()
 	defer func() { _ = db.Close() }() // all work is already committed
 	result := additions.Ledger.Apply(ctx, db, additions.Postgres, mode)
 	w.unmigrated.Record(result)

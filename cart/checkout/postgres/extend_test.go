@@ -13,13 +13,13 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	store "cartd/cart/postgres"
+	basepg "cartd/internal/base/pg"
 )
 
 // createOlderLedger creates the ledger as the release before payment attempts did.
-func createOlderLedger(t *testing.T, url string) *store.Sidecar {
+func createOlderLedger(t *testing.T, url string) *basepg.DB {
 	t.Helper()
-	db, err := store.NewSidecar(url, store.Options{})
+	db, err := basepg.Open(url, basepg.DBOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -166,7 +166,7 @@ func (w *watched) recordTimeline(ctx context.Context, s server) {
 		return
 	}
 
-	w.db.RecordTimeline(func() error {
+	w.db.Source().Chooser().Record(func() error {
 		err := w.recordBesideCarts(ctx)
 		if !w.hasTimelines { // otherwise identify has updated the ledger's row
 			err = errors.Join(err, s.Run(ctx, sqlledger.Transaction{{SQL: noteTimeline}}))

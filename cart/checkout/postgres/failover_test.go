@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	store "cartd/cart/postgres"
+	basepg "cartd/internal/base/pg"
 )
 
 var lag = flag.Duration("lag", time.Hour, "database lag of the nodes in TestFailover, which fails with 0")
@@ -142,7 +142,7 @@ func TestGuard(t *testing.T) {
 	pg := startServer(t)
 	n, o := open(t, pg.URL, Options{}), ledgertest.Fresh("")
 	n.Open(o)
-	db, err := store.NewSidecar(pg.URL, store.Options{})
+	db, err := basepg.Open(pg.URL, basepg.DBOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,5 +35,5 @@ func (w *watched) diskErr() error {
 // Health implements [sqlledger.Ledger.Health].
 func (w *watched) Health() sqlledger.Health {
 	s := w.state.Load()
-	return sqlledger.Health{NeverReached: !w.db.WasReached(), Available: s.err == nil, Identified: s.incarnation != "", DiskErr: w.diskErr()}
+	return sqlledger.Health{NeverReached: !w.db.Source().WasReached(), Available: s.err == nil, Identified: s.incarnation != "", DiskErr: w.diskErr()}
 }

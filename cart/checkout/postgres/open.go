@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
-	store "cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/migrations"
 	"cartd/migrations/additions"
 )
@@ -26,7 +26,7 @@ const minStatementTimeout = 2 * time.Second
 // Options configures a ledger. The zero value selects the defaults.
 type Options struct {
 	sqlledger.Options
-	// URLFile is the file that the URL was read from, if any. See the option of that name in package cart/postgres.
+	// URLFile is the file that the URL was read from, if any. See [pg.Options].
 	URLFile string
 	// Lazy makes Open succeed even if the database is unreachable or not migrated. The ledger starts working once that
 	// is fixed.
@@ -55,11 +55,11 @@ func (o Options) isNode() bool { return o.Lazy && !o.ReadOnly }
 func (o Options) statementTimeout() time.Duration { return max(o.Timeout, minStatementTimeout) }
 
 // Open opens the ledger at a URL such as postgres://user:password@host:5432/database, and migrates its schema. If the
-// database must not be used, the error wraps ErrUnsafe or ErrNewerSchema of package cart/postgres. Errors never contain
+// database must not be used, the error wraps [pg.ErrUnsafe] or [additions.ErrNewerSchema]. Errors never contain
 // the password. The caller must close the ledger.
 func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	db, err := store.NewSidecar(url, store.Options{
+	db, err := pg.Open(url, pg.DBOptions{
 		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
 		StatementTimeout: opts.statementTimeout(), GenericPlans: true, FewRoundTrips: true, ReadsPromptly: opts.isNode(),
 	})
@@ -80,7 +80,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	w.state.Store(newState(server{}, nil))
 	found, err := w.firstCheck(ctx)
 	if err != nil && !errors.Is(err, errSettling) {
-		mayRetry := opts.Lazy && !db.Misconfigured(err) && ctx.Err() == nil
+		mayRetry := opts.Lazy && !additions.IsMisconfigured(err) && ctx.Err() == nil
 		if !mayRetry {
 			db.Close()
 			return nil, fmt.Errorf("ledger: %w", err)
@@ -100,7 +100,7 @@ func (w *watched) firstCheck(ctx context.Context) (server, error) {
 	if w.opts.Lazy {
 		briefly, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		if err := w.queryRow(briefly, "SELECT 1", nil); err != nil && !w.db.Electing() {
+		if err := w.queryRow(briefly, "SELECT 1", nil); err != nil && !w.db.Source().Chooser().Electing() {
 			return server{}, err
 		}
 	}
@@ -109,18 +109,18 @@ func (w *watched) firstCheck(ctx context.Context) (server, error) {
 
 // Migrate brings the schema of a ledger up to date, while nodes keep selling. The tables that it adds to an existing
 // ledger get the privileges that roles have on the others. It uses only the logger and the URL's file of opts.
-func Migrate(ctx context.Context, url string, opts Options) (store.Migration, error) {
+func Migrate(ctx context.Context, url string, opts Options) (additions.Migration, error) {
 	log := cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	db, err := store.NewSidecar(url, store.Options{Logger: log, URLFile: opts.URLFile, FsyncElsewhere: true}) // the nodes check that setting
+	db, err := pg.Open(url, pg.DBOptions{Logger: log, URLFile: opts.URLFile, FsyncElsewhere: true}) // the nodes check that setting
 	if err != nil {
-		return store.Migration{}, fmt.Errorf("ledger: %w", err)
+		return additions.Migration{}, fmt.Errorf("ledger: %w", err)
 	}
 	defer db.Close()
 	m, err := migrate(ctx, db)
 	if err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
-	direct := db.OpenDB()
+	direct := db.Source().OpenDB()
 	defer func() { _ = direct.Close() }() // all work is already committed
 	if err := additions.Ledger.Migrate(ctx, direct, additions.Full, log); err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
@@ -128,10 +128,10 @@ func Migrate(ctx context.Context, url string, opts Options) (store.Migration, er
 	return m, nil
 }
 
-func migrate(ctx context.Context, db *store.Sidecar) (store.Migration, error) {
+func migrate(ctx context.Context, db *pg.DB) (additions.Migration, error) {
 	schema, err := fs.Sub(migrations.Ledger, "ledger/postgres")
 	if err != nil {
-		return store.Migration{}, err
+		return additions.Migration{}, err
 	}
-	return db.Migrate(ctx, schema, migrations.LedgerVersions)
+	return additions.MigrateNumbered(ctx, db.Source(), schema, migrations.LedgerVersions)
 }

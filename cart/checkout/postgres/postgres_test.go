@@ -16,10 +16,11 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/testutil"
-
 	store "cartd/cart/postgres"
+	"cartd/internal/base/pg"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
+	"cartd/migrations/additions"
 )
 
 // The conformance tests for a plain server are in package sqlledger.
@@ -158,7 +159,7 @@ func TestSetUp(t *testing.T) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}
-	wantError(Options{}, store.ErrUnsafe)
+	wantError(Options{}, pg.ErrUnsafe)
 	wantError(Options{ReadOnly: true}, sqlledger.ErrNone)
 
 	execute(t, server.URL, "CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; "+
@@ -174,15 +175,15 @@ func TestSetUp(t *testing.T) {
 	n.Erase("ann")
 	m, err := Migrate(t.Context(), server.URL, Options{})
 	n.Check(err)
-	n.Equal("migration", m, store.Migration{To: 1})
+	n.Equal("migration", m, additions.Migration{To: 1})
 	n.stats()
 	n.Buy(ledgertest.Fresh(""))
 
-	m, err = store.Migrate(t.Context(), server.URL, store.Options{})
+	m, err = store.Migrate(t.Context(), server.URL, pg.Options{})
 	n.Check(err)
 	n.Equal("version of the carts' schema before", m.From, int64(0))
 	execute(t, server.URL, "INSERT INTO cartd_ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
-	wantError(Options{FsyncElsewhere: true}, store.ErrNewerSchema)
+	wantError(Options{FsyncElsewhere: true}, additions.ErrNewerSchema)
 }
 
 func TestBesideTheTablesOfAShop(t *testing.T) {

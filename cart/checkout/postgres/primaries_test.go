@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/checkout/ledgertest"
 	store "cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/pg/primary"
 	"cartd/internal/testutil/pgtest"
 )
@@ -60,7 +61,7 @@ func TestFailoverInADatabaseOfCarts(t *testing.T) {
 		t.Run(lag.String(), func(t *testing.T) {
 			old := startServer(t)
 			shop := open(t, old.URL, Options{})
-			_, err := store.Migrate(t.Context(), old.URL, store.Options{})
+			_, err := store.Migrate(t.Context(), old.URL, pg.Options{})
 			shop.Check(err)
 			shop.Check(pgtest.Exec(old.URL, primary.InsertTimeline))
 			promoted := old.Standby(t)
@@ -84,7 +85,7 @@ func TestFailoverInADatabaseOfCarts(t *testing.T) {
 func TestRoleThatCannotRecordAFailoverIsWarned(t *testing.T) {
 	server := startServer(t)
 	owner := open(t, server.URL, Options{})
-	_, err := store.Migrate(t.Context(), server.URL, store.Options{})
+	_, err := store.Migrate(t.Context(), server.URL, pg.Options{})
 	owner.Check(err)
 	owner.Check(pgtest.Exec(server.URL, `CREATE ROLE shop LOGIN;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop;

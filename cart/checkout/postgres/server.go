@@ -14,7 +14,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/checkout/sqlledger"
-	store "cartd/cart/postgres"
+	"cartd/internal/base/pg"
 )
 
 var (
@@ -71,7 +71,7 @@ var errOtherServer = errors.New("the database was restarted or replaced")
 // server is a sqlledger.Database that is pinned to the ledger and server that a health check found. Its transactions
 // fail with errOtherServer if they reach any other.
 type server struct {
-	db          *store.Sidecar
+	db          *pg.DB
 	id          string
 	incarnation string // changes after a restart or a promotion
 	expression  string // SQL expression that yields the incarnation
@@ -124,7 +124,7 @@ func (s server) queueGuard(b *pgx.Batch, t sqlledger.Transaction) {
 
 	sql := "SELECT 1 / (" + condition + ")::INT AS same_server"
 	if !t.ReadOnly() {
-		sql += ", " + store.DurableCommit
+		sql += ", " + pg.DurableCommit
 	}
 	b.Queue(sql, args...)
 }
@@ -157,7 +157,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confir
 			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+writingAccess(s.secured).missing+" = $1", int64(s.missing))
 		}
 		if confirm {
-			store.QueueConfirmation(b, "cartd_ledger")
+			pg.QueueConfirmation(b, "cartd_ledger")
 		}
 	})
 	switch codeOf(err) {

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
-	store "cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/base/pg/primary"
 	"cartd/migrations/additions"
 )
@@ -32,7 +32,7 @@ var errNoTables = errors.New("the ledger tables are missing")
 
 // watched is a sqlledger.Database that monitors its server and recovers from outages and failovers.
 type watched struct {
-	db        *store.Sidecar
+	db        *pg.DB
 	opts      Options
 	retained  *sqlledger.Retained
 	runner    *runner
@@ -105,7 +105,7 @@ func (w *watched) ID() (string, error) {
 func (w *watched) Connections() (pool, allowed int) { return w.db.MaxConns(), w.db.AllowedConns() }
 
 // Rivals implements [sqlledger.Ledger.Rivals].
-func (w *watched) Rivals() []primary.Rival { return w.db.Rivals() }
+func (w *watched) Rivals() []primary.Rival { return w.db.Source().Chooser().Rivals() }
 
 func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
 	return w.run(ctx, t, unconfirmed)
@@ -200,7 +200,7 @@ func (w *watched) watch(ctx context.Context) {
 		if err != nil {
 			w.page = min(w.page, firstPage) // the link may be slower after an outage
 		}
-		lasting := codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema)
+		lasting := codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, additions.ErrNewerSchema)
 		if lasting {
 			wait = checkRarely
 		}
@@ -235,7 +235,7 @@ func (w *watched) publish(s server, err error) {
 }
 
 func (w *watched) needsOperator(err error) bool {
-	return errors.Is(err, ErrNotMigrated) || errors.Is(err, store.ErrFirstLogin) || w.db.Misconfigured(err)
+	return errors.Is(err, ErrNotMigrated) || errors.Is(err, pg.ErrFirstLogin) || additions.IsMisconfigured(err)
 }
 
 // check runs one health check. It sets up the schema if necessary, reinserts lost changes, and returns the current
@@ -289,7 +289,7 @@ func (w *watched) setUp(ctx context.Context) error {
 	}
 	if !w.opts.ReadOnly {
 		err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) {
-			b.Queue("SELECT " + store.DurableCommit)
+			b.Queue("SELECT " + pg.DurableCommit)
 			b.Queue(restoreID)
 		})
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 )
 
 const (
@@ -20,9 +20,9 @@ const (
 
 // connect returns a pool for a URL, which connects on first use. Unlike the driver alone, it applies all parameters as a
 // node does.
-func connect(url string) (*postgres.Sidecar, error) {
+func connect(url string) (*pg.DB, error) {
 	// Check reports fsync=off, without recommending a flag that the demo does not have.
-	return postgres.NewSidecar(url, postgres.Options{FsyncElsewhere: true})
+	return pg.Open(url, pg.DBOptions{FsyncElsewhere: true})
 }
 
 // withDB calls use with connections to a URL, and then closes them.
@@ -33,7 +33,7 @@ func withDB(url string, use func(*sql.DB) error) error {
 	}
 	defer pool.Close()
 
-	db := pool.OpenDB()
+	db := pool.Source().OpenDB()
 	return errors.Join(use(db), db.Close())
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 )
 
 // Server is a PostgreSQL server, with the credentials and settings of the user's URL.
@@ -38,7 +38,7 @@ type parameter struct {
 // ParseServer parses a URL that names one TCP host. The error completes the sentence "the URL is", and never contains
 // the password.
 func ParseServer(text string) (*Server, error) {
-	if err := postgres.CheckURL(text); err != nil {
+	if err := pg.CheckURL(text); err != nil {
 		return nil, err
 	}
 	config, err := pgconn.ParseConfig(text)

@@ -15,9 +15,9 @@ import (
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 )
 
 // restoreLedger joins the backup's ledger, if there is one, into the target's. It then queues sold lines to be cleared
@@ -196,7 +196,7 @@ func (t Target) ledgerURLFile() string {
 
 // HasSeparateLedger reports whether the ledger is in a database or schema other than that of the carts.
 func (t Target) HasSeparateLedger() bool {
-	return t.LedgerURL != "" && !postgres.SameLocation(t.LedgerURL, t.DatabaseURL)
+	return t.LedgerURL != "" && !pg.SameLocation(t.LedgerURL, t.DatabaseURL)
 }
 
 // OpenLedger opens the target's ledger, and creates it if it is missing.

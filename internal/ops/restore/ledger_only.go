@@ -12,12 +12,13 @@ import (
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/internal/base/pg"
 )
 
 // hasOnlyLedger reports whether a source has a ledger but no carts to restore: it is a ledger.db, a ledger's database, or the
 // target's own database of carts. It reports false for a source that cannot be read, so that opening it shows the error.
 func (t Target) hasOnlyLedger(ctx context.Context, from string) bool {
-	if postgres.SameLocation(from, t.DatabaseURL) {
+	if pg.SameLocation(from, t.DatabaseURL) {
 		return true
 	}
 	hasCarts := fileHasCarts

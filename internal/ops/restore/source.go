@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/internal/base/pg"
 )
 
 // CheckSource returns an error if from is an invalid or unsupported URL, or is the target itself.
@@ -24,15 +25,15 @@ func (t Target) CheckSource(from string) error {
 		}
 		return nil
 	}
-	if err := postgres.CheckURL(from); err != nil {
+	if err := pg.CheckURL(from); err != nil {
 		return fmt.Errorf("the source is %w", err)
 	}
 	// The carts can be moved out of a database that keeps the ledger, and the ledger out of one that keeps the carts.
-	if !postgres.SameLocation(from, t.ledgerURL()) {
+	if !pg.SameLocation(from, t.ledgerURL()) {
 		return nil
 	}
-	if t.LedgerOnly || postgres.SameLocation(from, t.DatabaseURL) {
-		source, _ := postgres.Address(from)
+	if t.LedgerOnly || pg.SameLocation(from, t.DatabaseURL) {
+		source, _ := pg.Address(from)
 		return fmt.Errorf("%s is both the source and the target of the restore", source)
 	}
 	return nil
@@ -54,7 +55,7 @@ func openBackup(ctx context.Context, from string, log *slog.Logger) (db openStor
 		}
 		return openStore{Store: s, local: s}, from, nil
 	}
-	name, err = postgres.Address(from)
+	name, err = pg.Address(from)
 	if err != nil {
 		return db, "", err
 	}

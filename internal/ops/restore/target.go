@@ -11,6 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
+	"cartd/internal/base/pg"
 )
 
 // Target is the destination of a restore: the database if DatabaseURL is set, and otherwise the data directory.
@@ -56,7 +57,7 @@ func (t Target) open(ctx context.Context, log *slog.Logger) (db openStore, name 
 
 // OpenDatabase opens the target's database for writing. name is its address without the password.
 func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgres.Store, name string, err error) {
-	name, err = postgres.Address(t.DatabaseURL)
+	name, err = pg.Address(t.DatabaseURL)
 	if err != nil {
 		return nil, "", err
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartd/cart/postgres"
+	"cartd/internal/base/pg"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -17,7 +18,7 @@ func TestPoolsFitASmallPlan(t *testing.T) {
 	carts, err := postgres.Open(t.Context(), url, postgres.Options{})
 	harness.NoError(t, err)
 	defer carts.Close()
-	ledger, err := postgres.NewSidecar(url, postgres.Options{})
+	ledger, err := pg.Open(url, pg.DBOptions{})
 	harness.NoError(t, err)
 	defer ledger.Close()
 	pools := carts.Stats()

@@ -35,7 +35,7 @@ const crashPointKey = `"crash point"`
 // Crashing returns a cartd that kills itself inside a ledger transaction, at the point named in the file $CRASH_PLAN.
 func Crashing(tb testing.TB) *overlay.Overlay {
 	tb.Helper()
-	const sqlite, runner, postgres = "cart/checkout/sqlite/connection.go", "cart/checkout/postgres/run.go", "cart/postgres/sidecar.go"
+	const sqlite, runner, postgres = "cart/checkout/sqlite/connection.go", "cart/checkout/postgres/run.go", "internal/base/pg/db.go"
 	o := overlay.New(tb)
 	for _, file := range []string{sqlite, runner, postgres} {
 		o.InsertAfter(file, "import (", `crashos "os"; crashconv "strconv"; crashstrings "strings"; crashdebug "runtime/debug"`)
@@ -46,7 +46,7 @@ func Crashing(tb testing.TB) *overlay.Overlay {
 	o.InsertAfter(sqlite, "func(tx *sql.Tx) (err error) {", `defer crash(point == len(t), "before the commit")`)
 	o.InsertAfter(sqlite, "for i, q := range queries {", `crash(point == i, "before a statement")`)
 	o.InsertAfter(runner, "private := t.Clone()", "; ctx = context.WithValue(ctx, "+crashPointKey+", crashPoint())")
-	o.InsertBefore(postgres, "err = s.send(", "point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
+	o.InsertBefore(postgres, "err = db.send(", "point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
 		if 0 <= point && point < b.Len() {
 			// The driver ends every batch with a Sync, which a crash would not send. BEGIN keeps it from committing.
 			b.QueuedQueries = append([]*pgx.QueuedQuery{{SQL: "BEGIN"}}, b.QueuedQueries[:point]...)
