@@ -11,7 +11,6 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/privacy"
 	"cartd/cart/rules"
 )
 
@@ -60,7 +59,7 @@ func TestOrdersOfMergedCustomersWithoutCarts(t *testing.T) {
 	for _, id := range []string{"first", "second", "sibling", "stranger"} {
 		m.buy(m.cartOf(id), id+"@shop.example", as(id)...)
 	}
-	sales := m.ledger.(privacy.Ledger)
+	sales := m.ledger
 	m = m.afterPurge(t)
 	for _, pair := range [][2]string{{"first", "second"}, {"second", "third"}, {"sibling", "third"}, {"third", "cycle"}, {"cycle", "third"}} {
 		m.link(pair[0], pair[1]).want(200)

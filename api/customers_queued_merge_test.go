@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout/sqlledger"
-	"cartd/cart/privacy"
 )
 
 // queueMerges merges pairs of customers at a node that cannot reach the ledger, and then stops. It returns that node's data
@@ -37,7 +36,7 @@ func (m *fullShop) eraseCustomer(id string) {
 func (m *fullShop) wantNoMerges(ids ...string) {
 	m.t.Helper()
 	for _, id := range ids {
-		if left := must(m.ledger.(privacy.Ledger).Merges(m.t.Context(), id)); len(left) > 0 {
+		if left := must(m.ledger.Merges(m.t.Context(), id)); len(left) > 0 {
 			m.t.Errorf("the ledger names an erased customer in %v", left)
 		}
 	}

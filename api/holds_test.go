@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"strings"
@@ -174,9 +175,16 @@ func TestHoldsWaitForAllNodes(t *testing.T) {
 	m.open(c).want(201)
 }
 
+// unmigratedLedger is a ledger that has no tables for holds yet.
+type unmigratedLedger struct{ checkout.Ledger }
+
+func (unmigratedLedger) CheckHolds(context.Context, []hold.Hold, []rules.ID) error {
+	return hold.ErrNoTables
+}
+
 func TestLedgerWithoutHoldsSellsNoLimitedProduct(t *testing.T) {
 	m, c := openPricedShop(t)
-	m.shop = m.withLedger(struct{ checkout.Ledger }{m.ledger})
+	m.shop = m.withLedger(unmigratedLedger{m.ledger})
 	m.limit(1)
 	m.open(c).wantContains("cannot store holds").wantProblem(503, "checkout-unavailable", "")
 }

@@ -3,8 +3,6 @@ package checkout
 import (
 	"context"
 	"time"
-
-	"cartd/cart"
 )
 
 const (
@@ -23,7 +21,7 @@ type job struct {
 }
 
 // Run performs the service's background work until ctx is done. Every node must call it. While there is no work, it
-// calls [Ledger.Due] once per second.
+// calls [Upkeep.Due] once per second.
 func (s *Service) Run(ctx context.Context) {
 	jobs := []job{
 		{"poll", pollInterval, s.poll},
@@ -31,11 +29,9 @@ func (s *Service) Run(ctx context.Context) {
 		{"erase", pollInterval, s.flushErasures},
 		{"purge", purgePause, s.purge},
 		s.firstPurge(),
-		reviewJob(s, "review erased carts", QueuedCarts.QueuesSuffice, s.reviewErased),
+		reviewJob(s, "review erased carts", CartReviews.QueuesSuffice, s.reviewErased),
 		reviewJob(s, "review expired carts", sweepAttributes, s.reviewExpired),
-	}
-	if carts := s.carts.queued; carts != nil {
-		jobs = append(jobs, s.erasureQueueJob(carts))
+		s.erasureQueueJob(),
 	}
 	if s.abandonedAfter > 0 {
 		jobs = append(jobs, job{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})
@@ -138,25 +134,16 @@ func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err err
 // first purge of the ledger.
 const firstPurgeInterval = 10 * time.Second
 
-// purger is an optional interface of [Carts]. PurgedAsOf returns the time that this process's last cart purge treated
-// as the current time, or false if this process has not purged yet. [cart.Service] schedules its purges with timers
-// that survive restarts, so even a short-lived process may purge.
-type purger interface {
-	PurgedAsOf() (time.Time, bool)
-}
-
-var _ purger = (*cart.Service)(nil)
-
 // firstPurge returns a job that deletes old ledger data once, as soon as this process has purged expired carts. Without
-// it, nodes that restart within purgePause would keep checkouts forever. The job does nothing if s.carts is not a
-// purger.
+// it, nodes that restart within purgePause would keep checkouts forever. The cart service schedules its purges with
+// timers that survive restarts, so even a short-lived process may purge.
 func (s *Service) firstPurge() job {
-	pending := s.carts.purger != nil
+	pending := true
 	return job{"first purge", firstPurgeInterval, func(ctx context.Context) error {
 		if !pending {
 			return nil
 		}
-		asOf, ok := s.carts.purger.PurgedAsOf()
+		asOf, ok := s.carts.PurgedAsOf()
 		if !ok {
 			return nil
 		}

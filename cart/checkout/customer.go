@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -142,17 +141,9 @@ func (s *Service) eraseAccounts(
 func (s *Service) eraseCartsOf(
 	ctx context.Context, customer string, want store.Durability,
 ) (reached store.Reached, ids []rules.ID, err error) {
-	carts := s.carts.customerIDs
-	if carts == nil || !s.ledger.erasesCheckouts {
-		reached, err = s.carts.EraseCustomer(ctx, customer, want)
-		if err == nil {
-			ids, err = s.carts.ErasedCarts(ctx, customer)
-		}
-		return reached, ids, err
-	}
-	reached, err = carts.EraseCustomerWith(ctx, customer, want, s.anyErased)
+	reached, err = s.carts.EraseCustomerWith(ctx, customer, want, s.anyErased)
 	if err == nil {
-		ids, err = carts.Tombstones(ctx, customer)
+		ids, err = s.carts.Tombstones(ctx, customer)
 	}
 	return reached, ids, err
 }
@@ -186,16 +177,6 @@ func (s *Service) eraseAccount(ctx context.Context, p *person, a *privacy.Accoun
 	return reached, s.erase(ctx, a.Customer, erased)
 }
 
-// partialEraser is an optional interface of [Carts], whose methods [cart.Service] documents.
-type partialEraser interface {
-	EraseGuest(ctx context.Context, id rules.ID, want store.Durability) error
-	ClearPersonal(ctx context.Context, c store.Listed, want store.Durability) (store.Reached, error)
-}
-
-var _ partialEraser = (*cart.Service)(nil)
-
-var errNoPartialEraser = &rules.Error{Reason: Unavailable, Detail: "the cart service cannot erase a part of a customer's data"}
-
 // eraseShare erases the person's data under a customer id that also has, or may have, another person's. The id stays in use.
 func (s *Service) eraseShare(ctx context.Context, p *person, a *privacy.Account, want store.Durability) (reached store.Reached, err error) {
 	for _, c := range a.Carts {
@@ -203,14 +184,12 @@ func (s *Service) eraseShare(ctx context.Context, p *person, a *privacy.Account,
 		ofFormerID := isCustomerCart && customer != a.Customer // it had its turn with its own account
 		switch {
 		case ofFormerID, p.OwnerOfCart(c) != privacy.Own:
-		case s.carts.partial == nil:
-			return reached, errNoPartialEraser
 		case isCustomerCart && p.Erasable(c.ID): // it is erased with the cart that it was merged into
 		case isCustomerCart:
 			// Reopening keeps it from being erased with that cart, which would erase the other person's checkouts too.
-			reached, err = s.carts.partial.ClearPersonal(ctx, store.Listed{ID: c.ID, State: privacy.Contents(c.State)}, want)
+			reached, err = s.carts.ClearPersonal(ctx, store.Listed{ID: c.ID, State: privacy.Contents(c.State)}, want)
 		case p.Erasable(c.ID):
-			err = s.carts.partial.EraseGuest(ctx, c.ID, want)
+			err = s.carts.EraseGuest(ctx, c.ID, want)
 		}
 		if err != nil {
 			return reached, err

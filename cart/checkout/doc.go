@@ -1,8 +1,6 @@
 // Package checkout sells the contents of a cart at most once, regardless of concurrent browser tabs, retries and
 // regions.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // Carts accept writes on any node, so they cannot decide which of two competing sales wins. A single transactional
 // database that all regions share, the [Ledger], decides instead. This package contains no SQL or HTTP; its subpackages
 // sqlite and postgres provide ledgers.
@@ -55,10 +53,4 @@
 // Every node must call [Service.Run]. It clears carts that a crash or partition left uncleared, expires checkouts,
 // reports abandoned carts, completes interrupted erasures, and deletes data older than [Retention]. All of this work is
 // safe to repeat.
-//
-// # Optional interfaces
-//
-// A [Ledger] may also implement [Inspector], [GuestEraser] and [PaymentLedger], and a [Carts] may also implement
-// [Pricer] and [QueuedCarts]. The service detects them by type assertion, so a wrapper must forward their methods to
-// keep these features.
 package checkout

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"cartd/cart"
 	"cartd/cart/privacy"
@@ -27,7 +26,7 @@ const (
 // ledger's data is erased through the store's durable queue or its next review, or when a back end repeats the request, even
 // though that request reports the cart as not found.
 //
-// The ledgers of package sqlledger keep the data while a checkout of the cart has a pending payment
+// The ledger keeps the data while a checkout of the cart has a pending payment
 // or an undelivered checkout.completed event, or is open after a failed attempt.
 //
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
@@ -53,7 +52,7 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 		return reached, s.enqueue(&s.savedDeletions, q.Cart), err
 	case erased:
 		return reached, s.enqueue(&s.deletions, q.Cart), err
-	case mayBePurged && s.ledger.erasesCheckouts:
+	case mayBePurged:
 		effect, failure := s.erasePurged(ctx, q.Cart)
 		if failure != nil {
 			effect = s.enqueue(&s.purgedErasures, q.Cart)
@@ -104,15 +103,6 @@ func (s *Service) flushErasures(ctx context.Context) error {
 	return s.flushMerges(ctx)
 }
 
-// deferringEraser is an optional interface of a [Ledger]. Without it, the deletion of a cart can remove the address
-// from an order that the shop has not received yet.
-type deferringEraser interface {
-	// EraseDeleted is like [Ledger.Erase] without a customer, but defers the erasure of a guest cart while one of its
-	// checkouts has a pending payment or an undelivered checkout.completed event, or is open after a failed attempt. It returns
-	// those carts. A later call completes their erasure, as does [Ledger.Purge].
-	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error)
-}
-
 // eraseDeleted erases deleted carts from the ledger, and returns those whose erasure is deferred.
 func (s *Service) eraseDeleted(ctx context.Context, ids []rules.ID) (deferred []rules.ID, err error) {
 	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
@@ -137,31 +127,18 @@ func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	}
 }
 
-// customerIDs is an optional interface of [Carts], whose methods [cart.Service] documents.
-type customerIDs interface {
-	CustomerCart(ctx context.Context, customer, currency string) (rules.ID, error)
-	ErasureMarker(customer, currency string, id rules.ID) (rules.ID, bool)
-	EraseCustomerWith(
-		ctx context.Context, customer string, want store.Durability, erased func(context.Context, []rules.ID) (bool, error),
-	) (store.Reached, error)
-	Tombstones(ctx context.Context, customer string) ([]rules.ID, error)
-}
-
 // markerOf returns the erasure marker of c's cart, and false if that is a guest cart.
 func (s *Service) markerOf(c *Checkout) (rules.ID, bool) {
-	if carts := s.carts.customerIDs; carts != nil && c.Customer != "" {
-		return carts.ErasureMarker(c.Customer, c.Currency, c.Cart)
+	if c.Customer == "" {
+		return rules.ID{}, false
 	}
-	return rules.ID{}, false
+	return s.carts.ErasureMarker(c.Customer, c.Currency, c.Cart)
 }
 
-var (
-	errNoEraser  = &rules.Error{Reason: Unavailable, Detail: "the ledger does not support erasing single checkouts"}
-	errNotClosed = &rules.Error{
-		Reason: rules.Invalid, Pointer: "/erase_options",
-		Detail: "the checkout can still be completed, and its order would need the options; nothing was erased, so cancel or complete it first",
-	}
-)
+var errNotClosed = &rules.Error{
+	Reason: rules.Invalid, Pointer: "/erase_options",
+	Detail: "the checkout can still be completed, and its order would need the options; nothing was erased, so cancel or complete it first",
+}
 
 // ErasedCheckout is the result of erasing one checkout.
 type ErasedCheckout struct {

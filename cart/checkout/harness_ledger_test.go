@@ -12,6 +12,8 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/hold"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 )
 
@@ -23,7 +25,11 @@ type tables struct {
 	openings  map[checkout.Hash]opening
 	searched  map[string]time.Time
 	abandoned map[rules.ID]time.Time
+	reminders []checkout.AbandonedCart
+	merges    []privacy.Merge
+	soldHolds map[hold.Hash]int64 // has each key that was ever taken
 	erased    []rules.ID
+	deferred  []rules.ID // carts that wait for their erasure
 	outbox    []event
 	changes   []event   // state changes of rows, in commit order
 	purged    time.Time // the time passed to the last Purge call
@@ -33,6 +39,8 @@ type row struct {
 	checkout.Row
 	digest  checkout.Hash
 	cleared bool
+	holds   []hold.Hold // they count while the row is reserved
+	checkAt time.Time   // when its live watches are due
 }
 
 type opening struct {
@@ -51,7 +59,8 @@ func (t *tables) clone() *tables {
 	return &tables{
 		rows: slices.Clone(t.rows), keys: cloned(t.keys), turns: cloned(t.turns), openings: cloned(t.openings),
 		searched: cloned(t.searched), abandoned: cloned(t.abandoned), erased: slices.Clip(t.erased),
-		outbox: slices.Clip(t.outbox), changes: slices.Clip(t.changes),
+		outbox: slices.Clip(t.outbox), changes: slices.Clip(t.changes), soldHolds: cloned(t.soldHolds),
+		reminders: slices.Clone(t.reminders), merges: slices.Clone(t.merges), deferred: slices.Clone(t.deferred),
 	}
 }
 
@@ -85,7 +94,8 @@ func (r *row) overdue(now time.Time) bool { return r.State == checkout.Open && !
 
 func (r *row) undecided() bool { return r.State == checkout.Open || r.State == checkout.Expired }
 
-// ledger is an in-memory checkout.Ledger with a simulated transport.
+// ledger is an in-memory checkout.Ledger with a simulated transport. Unlike a database, its state is cheap to copy, which the
+// model checker needs. Nothing sends its webhooks.
 type ledger struct {
 	*tables
 	// send runs a transaction immediately, later or never. It returns an error if no response arrives.
@@ -135,7 +145,7 @@ func (l ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findin
 func (l ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	return transact(ctx, l, "Insert", func() (in checkout.Inserted, _ error) {
 		now := o.Row.CreatedAt
-		if slices.Contains(l.erased, o.Row.Cart) {
+		if l.isDeleted(o.Row.Cart) || l.isErased(o.Marker) {
 			return in, checkout.ErrErased
 		}
 		if earlier := l.earlier(o.Key, now); earlier != nil {
@@ -177,6 +187,9 @@ func (l ledger) Sell(ctx context.Context, s checkout.Sale) (_ checkout.Head, sol
 		}
 		blocked = l.blocker(s)
 		blocked = cmp.Or(r.managedBlocker(s), blocked)
+		if blocked == nil && !r.Pending(s.Now) {
+			blocked = l.shortage(s.Holds, []rules.ID{r.Cart})
+		}
 		if blocked != nil {
 			return
 		}
@@ -188,6 +201,8 @@ func (l ledger) Sell(ctx context.Context, s checkout.Sale) (_ checkout.Head, sol
 		}
 		r.OrderID, r.CompletedAt = s.OrderID, s.Now
 		l.change(r, checkout.Completed)
+		l.takeHolds(r, s.Holds)
+		r.changeWatch(r.Attempts.PaidBy, s.Now, func(w *checkout.Watch) { w.Live, w.FieldsHash = false, "" })
 	})
 	return r.Head, soldBy, cmp.Or(err, blocked)
 }
@@ -216,36 +231,11 @@ func (l ledger) Cancel(ctx context.Context, id checkout.ID, _ time.Time) (checko
 
 func compareIDs(a, b checkout.ID) int { return bytes.Compare(a[:], b[:]) }
 
-func (l ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	position := func(r checkout.Row) checkout.Position {
-		if q.ByCompletion() {
-			r.CreatedAt = r.CompletedAt
-		}
-		return checkout.Position{Created: r.CreatedAt.UnixMilli(), ID: r.ID}
-	}
-	compare := func(a, b checkout.Position) int {
-		if q.NewestFirst {
-			a, b = b, a
-		}
-		return cmp.Or(cmp.Compare(a.Created, b.Created), compareIDs(a.ID, b.ID))
-	}
-	return transact(ctx, l, "List", func() (rows []checkout.Row, _ error) {
-		for _, r := range l.rows {
-			inPeriod := r.State == checkout.Completed && !r.CompletedAt.Before(q.CompletedFrom) && (q.CompletedBefore.IsZero() || r.CompletedAt.Before(q.CompletedBefore))
-			if cmp.Or(q.Cart, r.Cart) == r.Cart && cmp.Or(q.Customer, r.Customer) == r.Customer && cmp.Or(q.State, r.State) == r.State &&
-				cmp.Or(q.OrderID, r.OrderID) == r.OrderID && (inPeriod || !q.ByCompletion()) && (q.After == nil || compare(position(r.Row), *q.After) > 0) {
-				rows = append(rows, r.Row)
-			}
-		}
-		slices.SortFunc(rows, func(a, b checkout.Row) int { return compare(position(a), position(b)) })
-		return rows[:min(len(rows), q.Limit)], nil
-	})
-}
-
 func (l ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
 	return transact(ctx, l, "Due", func() (due checkout.Due, _ error) {
 		for _, r := range l.rows {
 			due.Expiry = due.Expiry || r.overdue(now)
+			due.Watches = due.Watches || r.hasDueWatch(now)
 			if r.State == checkout.Completed && !r.cleared && compareIDs(r.ID, after) > 0 {
 				due.Uncleared = append(due.Uncleared, r.ID)
 			}
@@ -283,8 +273,9 @@ func (l ledger) Searched(ctx context.Context, region string) (time.Time, error) 
 func (l ledger) Abandon(ctx context.Context, s checkout.Search) (int, error) {
 	return transact(ctx, l, "Abandon", func() (n int, _ error) {
 		for _, c := range s.Found {
-			if !slices.Contains(l.erased, c.Cart) && l.abandoned[c.Cart].Before(c.UpdatedAt) {
+			if !l.isDeleted(c.Cart) && l.abandoned[c.Cart].Before(c.UpdatedAt) {
 				l.abandoned[c.Cart], l.outbox = s.Now, append(l.outbox, event{c.Cart, "abandoned"})
+				l.reminders = append(l.reminders, c)
 				n++
 			}
 		}
@@ -308,50 +299,6 @@ func (l ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.I
 	})
 }
 
-func (l ledger) BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
-	return transact(ctx, l, "BeingPaid", func() (paying []rules.ID, _ error) {
-		for _, r := range l.rows {
-			if slices.Contains(carts, r.Cart) && (r.State == checkout.Open && !r.overdue(now) || r.Pending(now)) {
-				paying = append(paying, r.Cart)
-			}
-		}
-		return paying, nil
-	})
-}
-
-func (l ledger) Known(ctx context.Context, carts []rules.ID) ([]rules.ID, error) {
-	return transact(ctx, l, "Known", func() ([]rules.ID, error) {
-		return slices.DeleteFunc(slices.Clone(carts), func(id rules.ID) bool {
-			return slices.Contains(l.erased, id) || l.abandoned[id].IsZero() && !slices.ContainsFunc(l.rows, func(r row) bool { return r.Cart == id })
-		}), nil
-	})
-}
-
-func (l ledger) Attribute(ctx context.Context, customer string, guests []rules.ID) error {
-	return l.send(ctx, "Attribute", func() {
-		for i, r := range l.rows {
-			if slices.Contains(guests, r.Cart) && !slices.Contains(l.erased, r.Cart) {
-				l.rows[i].Customer = cmp.Or(r.Customer, customer)
-			}
-		}
-	})
-}
-
-func (l ledger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
-	matches := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
-	return l.send(ctx, "Erase", func() {
-		l.erased = append(l.erased, carts...)
-		l.rows = slices.DeleteFunc(l.rows, func(r row) bool {
-			return matches(r) && r.State != checkout.Completed && customer+r.Customer != "" && !r.Pending(now)
-		})
-		for i, r := range l.rows {
-			if matches(r) {
-				l.rows[i].Customer, l.rows[i].Personal, l.rows[i].digest = "", nil, checkout.Hash{}
-			}
-		}
-	})
-}
-
 func (l ledger) Purge(ctx context.Context, now time.Time, _ int) (bool, error) {
 	return false, l.send(ctx, "Purge", func() {
 		l.purged = now
@@ -360,6 +307,12 @@ func (l ledger) Purge(ctx context.Context, now time.Time, _ int) (bool, error) {
 		maps.DeleteFunc(l.turns, func(t checkout.Turn, by checkout.ID) bool {
 			return l.row(by) == nil && !slices.ContainsFunc(l.rows, func(r row) bool { return r.Cart == t.Cart })
 		})
+		for i, r := range l.rows {
+			if !r.Pending(now) {
+				l.rows[i].holds = nil
+			}
+		}
+		l.eraseDeleted(slices.Clone(l.deferred), now)
 	})
 }
 

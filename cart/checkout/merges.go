@@ -34,23 +34,18 @@ func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge) (save
 // nextMarker returns the marker that a customer's next erasure will write, or zero if that cannot be found out.
 func (s *Service) nextMarker(ctx context.Context, customer string) rules.ID {
 	const anyCurrency = "EUR" // one marker covers all currencies
-	carts := s.carts.customerIDs
-	if carts == nil || !s.ledger.erasesCheckouts {
-		return rules.ID{}
-	}
-
-	current, err := carts.CustomerCart(ctx, customer, anyCurrency)
+	current, err := s.carts.CustomerCart(ctx, customer, anyCurrency)
 	if err != nil {
 		return rules.ID{}
 	}
-	marker, _ := carts.ErasureMarker(customer, anyCurrency, current)
+	marker, _ := s.carts.ErasureMarker(customer, anyCurrency, current)
 	return marker
 }
 
 func (s *Service) recordMerge(ctx context.Context, m privacy.Merge) error {
 	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		err := s.ledger.RecordMerge(ctx, m.From, m.Into, m.At)
-		if errors.Is(err, privacy.ErrNoMerges) {
+		if errors.Is(err, ErrNoMerges) {
 			s.warnNotRecorded(err.Error())
 			return nil
 		}

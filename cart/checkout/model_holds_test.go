@@ -24,6 +24,8 @@ func TestModelOfHolds(t *testing.T) {
 	ledger := must(sqlite.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
 	t.Cleanup(func() { must(0, ledger.Close()) })
 
+	carts := newShop(t).eu.carts
+
 	// A database cannot go back to an earlier state, so each run starts with a new key and repeats a path to that state.
 	paths, untried := map[sale][]move{{}: nil}, map[sale][]move{{}: sale{}.moves(buyers)}
 	moves := 0
@@ -32,7 +34,7 @@ func TestModelOfHolds(t *testing.T) {
 			todo = todo[1:]
 			continue
 		}
-		run := &saleRun{t: t, ledger: ledger, key: rand.Text()}
+		run := &saleRun{t: t, ledger: ledger, carts: carts, key: rand.Text()}
 		for _, m := range paths[todo[0]] {
 			run.do(m)
 		}
@@ -135,6 +137,7 @@ func (s *sale) apply(m move) rules.Reason {
 type saleRun struct {
 	t         *testing.T
 	ledger    *sqlledger.Ledger
+	carts     checkout.Carts
 	key       string
 	model     sale
 	checkouts [len(demands)]checkout.ID
@@ -161,7 +164,7 @@ func (r *saleRun) do(m move) {
 
 func (r *saleRun) send(m move) rules.Reason {
 	ctx, id, b := r.t.Context(), r.checkouts[m.buyer], r.model[m.buyer]
-	carts := modelCarts{replica: new(replica), clear: func(rules.Claim) {}}
+	carts := modelCarts{Carts: r.carts, replica: new(replica), clear: func(rules.Claim) {}}
 	s := checkout.New(checkout.Options{Carts: carts, Ledger: r.ledger})
 	switch m.kind {
 	case "pay":

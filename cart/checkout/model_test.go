@@ -70,6 +70,7 @@ func checkModel(t *testing.T, all ...string) {
 		var b bounds
 		must(fmt.Sscan(text+" 0", &b.writes, &b.kinds, &b.checkouts, &b.logins, &b.attempts))
 		first := firstHistory()
+		first.carts = newShop(t).eu.carts
 		if b.attempts > 0 {
 			first.catalog = pricedAB
 		}
@@ -112,6 +113,7 @@ type history struct {
 	writes   []write // in timestamp order
 	offers   []offer // one for each ledger row
 	ledger   *tables
+	carts    checkout.Carts // has none of the model's carts
 	logins   int
 	attempts int
 	catalog  *rules.Catalogue
@@ -274,13 +276,14 @@ func (h *history) fail(i int) bool {
 
 func (h *history) service(carts modelCarts) *checkout.Service {
 	h.ledger, h.offers = h.ledger.clone(), slices.Clone(h.offers)
+	carts.Carts = h.carts
 	return checkout.New(checkout.Options{Carts: carts, Ledger: ledger{h.ledger, func(_ context.Context, _ string, transaction func()) error {
 		transaction()
 		return nil
 	}}})
 }
 
-// modelCarts implements only the methods of checkout.Carts that opening and completing need.
+// modelCarts is a cart service that reads and clears one replica of the model instead of its own carts.
 type modelCarts struct {
 	checkout.Carts
 	*replica

@@ -125,15 +125,6 @@ func (s *Service) SetPaymentReference(ctx context.Context, id ID, a cart.Access,
 	return c, err
 }
 
-// referenceSetter is an optional interface of a [PaymentLedger].
-type referenceSetter interface {
-	// AllowCombinedCalls is a marker that no exported ledger has. A ledger that embeds one inherits TryPaymentReference,
-	// which would skip its own Get and SetPaymentReference.
-	AllowCombinedCalls()
-	// TryPaymentReference is like SetPaymentReference, but needs no Get before it. It may decline to change the reference.
-	TryPaymentReference(ctx context.Context, id ID, attempt int, reference string) (_ Row, changed bool, _ error)
-}
-
 // tryReference stores a new reference without reading the checkout first, if the caller may access all checkouts.
 func (s *Service) tryReference(ctx context.Context, id ID, a cart.Access, attempt int, reference string) (*Checkout, bool, error) {
 	if err := s.checkPayer(a); err != nil || a.Customer != "" {
@@ -211,9 +202,6 @@ func (s *Service) getForPayment(ctx context.Context, id ID, a cart.Access) (*Che
 func (s *Service) checkPayer(a cart.Access) error {
 	if !a.Trusted {
 		return ErrNotFound
-	}
-	if !s.ledger.storesPayments {
-		return errNoPayments
 	}
 	return s.checkGate()
 }

@@ -1,14 +1,12 @@
 package checkout_test
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
 
@@ -134,35 +132,6 @@ func TestAttemptStartsWhileTheShopperCancels(t *testing.T) {
 	join()
 	equal(t, "the cancellation", got, checkout.PaymentPendingError{Checkout: id, Attempt: 1})
 	equal(t, "after a back end's cancellation", must(w.eu.Cancel(w.eu.ctx, id, backEnd)).Payment.State, checkout.PaymentCancelled)
-}
-
-// earlierLedger is a Ledger that was written for an earlier release.
-type earlierLedger struct{ checkout.Ledger }
-
-func (l earlierLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	return l.Ledger.List(ctx, checkout.Query{Cart: q.Cart, Customer: q.Customer, State: q.State, After: q.After, Limit: q.Limit})
-}
-
-func TestEarlierLedgerKeepsTotalsAndRejectsTheRest(t *testing.T) {
-	w := newPricedShop(t)
-	r, o := w.eu, w.eu.options
-	o.Ledger = earlierLedger{o.Ledger}
-	s := checkout.New(o)
-	opening := r.look(r.guest(add("A", 1)))
-	opening.Access, opening.Adjustments = backEnd, []quote.Adjustment{{Type: quote.Shipping, Label: "Post", Amount: 490}}
-	id := must(s.Open(r.ctx, opening)).ID
-	_, _, err := s.StartPayment(r.ctx, id, backEnd)
-	equal(t, "a payment is rejected", errors.Is(err, checkout.ErrNoPayments), true)
-	total, _ := must(s.Complete(r.ctx, id, backEnd, "order-1")).Total()
-	equal(t, "total", total, 590)
-
-	r.open(r.guest(add("A", 1)))
-	for _, q := range []checkout.Query{{OrderID: "order-1"}, {CompletedFrom: epoch}, {NewestFirst: true}} {
-		page, _, err := s.List(r.ctx, q)
-		equal(t, "a query that the ledger ignores", reason(page, err), checkout.Unavailable)
-		page, _, err = r.List(r.ctx, q)
-		equal(t, "the same query with a current ledger", reason(page, err), "")
-	}
 }
 
 func TestListPagesByCompletionTime(t *testing.T) {

@@ -14,14 +14,6 @@ import (
 
 // This file loads the facts from which package privacy decides whose data a cart or checkout is.
 
-// batchReader is an optional interface of a [Ledger], whose methods take one round trip for any number of ids.
-type batchReader interface {
-	// OfCarts returns all checkouts of the carts.
-	OfCarts(ctx context.Context, carts []rules.ID) ([]Row, error)
-	// UndeliveredSales returns those of the checkouts whose checkout.completed event is still in the outbox.
-	UndeliveredSales(ctx context.Context, ids []ID) ([]ID, error)
-}
-
 // OfCarts returns all checkouts of the given carts, oldest first. It does not check access.
 func (s *Service) OfCarts(ctx context.Context, carts []rules.ID) (_ []*Checkout, err error) {
 	defer s.counts.countOutcome(&err)

@@ -15,7 +15,7 @@ import (
 // PreconditionRequired is the reason for rejecting an [OpenRequest] that needs a QuoteID or an ExpectedTotal.
 const PreconditionRequired rules.Reason = "precondition-required"
 
-// Versioned is an optional interface of [Carts]. Without it, all nodes are assumed to run this release.
+// Versioned is the part of [Carts] that knows the versions of the other nodes.
 type Versioned interface {
 	// AllKnow reports whether every node of every region supports a wire version.
 	AllKnow(wire uint64) bool
@@ -105,7 +105,7 @@ func (q *OpenRequest) compare(actual *quote.Quote, currency string) error {
 
 // allKnow reports whether all nodes support a wire version.
 func (s *Service) allKnow(version uint64) bool {
-	return s.carts.versioned == nil || s.carts.versioned.AllKnow(version)
+	return s.carts.AllKnow(version)
 }
 
 // checkTerms validates the parts of q that concern the total.

@@ -16,8 +16,6 @@ import (
 	"cartd/cart/store"
 )
 
-func (modelCarts) Limits() rules.Limits { return limits }
-
 // market is a region whose node asks the shop for prices and quotes.
 type market struct {
 	*region

@@ -1,11 +1,9 @@
 package checkout
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"cartd/cart"
@@ -29,8 +27,7 @@ func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, e
 	return c, nil
 }
 
-// setSoldBy sets SoldBy on each open or expired checkout that a competing sale prevents from completing. It does
-// nothing if the ledger is not an [Inspector].
+// setSoldBy sets SoldBy on each open or expired checkout that a competing sale prevents from completing.
 func (s *Service) setSoldBy(ctx context.Context, checkouts ...*Checkout) error {
 	var undecided []Row
 	for _, c := range checkouts {
@@ -199,7 +196,7 @@ type Query struct {
 	Customer string
 	State    State
 	After    *Position
-	Limit    int // must be at least 1 for [Ledger.List]
+	Limit    int // must be at least 1 for [Reports.List]
 
 	OrderID string
 	// Email selects by email address, in any letter case or Unicode form. [Service.List] applies it, so a [Ledger] need not.
@@ -229,37 +226,6 @@ func (q Query) position(h Head) Position {
 	}
 	return Position{h.CreatedAt.UnixMilli(), h.ID}
 }
-
-func (q Query) compare(a, b Position) int {
-	if q.NewestFirst {
-		a, b = b, a
-	}
-	return cmp.Or(cmp.Compare(a.Created, b.Created), bytes.Compare(a.ID[:], b.ID[:]))
-}
-
-// honoredBy reports whether rows have the order id, completion times and order that q asks for. A [Ledger] that was
-// written for an earlier release ignores these fields.
-func (q Query) honoredBy(rows []Row) bool {
-	if slices.ContainsFunc(rows, q.excludes) {
-		return false
-	}
-	defaultOrder := !q.NewestFirst && !q.ByCompletion()
-	return defaultOrder || slices.IsSortedFunc(rows, func(a, b Row) int { return q.compare(q.position(a.Head), q.position(b.Head)) })
-}
-
-// excludes reports whether r lacks the order id or the completion time that q asks for.
-func (q Query) excludes(r Row) bool {
-	if q.OrderID != "" && q.OrderID != r.OrderID {
-		return true
-	}
-	if !q.ByCompletion() {
-		return false
-	}
-	tooLate := !q.CompletedBefore.IsZero() && !r.CompletedAt.Before(q.CompletedBefore)
-	return r.State != Completed || r.CompletedAt.Before(q.CompletedFrom) || tooLate
-}
-
-var errQueryIgnored = &rules.Error{Reason: Unavailable, Detail: "the ledger does not support this filter or order"}
 
 // defaultPage is the page size for a query without a limit.
 const defaultPage = 100
@@ -352,9 +318,6 @@ func (s *Service) list(ctx context.Context, q Query) (page []*Checkout, next *Po
 	})
 	if err != nil {
 		return nil, nil, err
-	}
-	if !q.honoredBy(rows) {
-		return nil, nil, errQueryIgnored
 	}
 	if len(rows) > limit {
 		rows, next = rows[:limit], new(q.position(rows[limit-1].Head))

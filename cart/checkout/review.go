@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -24,10 +23,10 @@ const (
 // reviewJob returns a job that calls page repeatedly, starting at the zero position, until page returns the zero
 // position again. The job then sleeps for reviewEvery. After an error it resumes at the failed page. It starts no
 // review while needless reports true.
-func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts) bool, page func(context.Context, P) (P, error)) job {
+func reviewJob[P comparable](s *Service, name string, needless func(CartReviews) bool, page func(context.Context, P) (P, error)) job {
 	var start, at P
 	return job{name, reviewSoon, func(ctx context.Context) error {
-		skip := s.carts.queued != nil && at == start && needless(s.carts.queued)
+		skip := at == start && needless(s.carts)
 		if skip {
 			return nil
 		}
@@ -49,7 +48,7 @@ func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts)
 }
 
 // sweepAttributes reports whether every node attributes a customer's guests before it lets the purge delete the cart.
-func sweepAttributes(carts QueuedCarts) bool { return carts.QueuesSuffice() && carts.ReportsGuests() }
+func sweepAttributes(carts CartReviews) bool { return carts.QueuesSuffice() && carts.ReportsGuests() }
 
 // reviewErased reads one page of erased carts from the store, starting after the given id, and erases the personal data
 // that the ledger still has for them. It thereby completes erasures that a node failed to send to the ledger. next is
@@ -151,7 +150,7 @@ func (s *Service) attributable(ctx context.Context, customerCart *rules.State, g
 	return own, nil
 }
 
-// known returns the subset of carts that have data in the ledger and are not erased there. It calls [Ledger.Known] in
+// known returns the subset of carts that have data in the ledger and are not erased there. It calls [Owners.Known] in
 // batches, so it accepts any number of carts.
 func (s *Service) known(ctx context.Context, carts []rules.ID) (all []rules.ID, err error) {
 	for some := range slices.Chunk(carts, batchSize) {
@@ -167,17 +166,6 @@ func (s *Service) known(ctx context.Context, carts []rules.ID) (all []rules.ID, 
 	return all, nil
 }
 
-// QueuedCarts is a [Carts] whose store may keep a durable queue of erased carts. With other carts, every node scans the
-// store for them after each start. The methods are documented at [cart.Service].
-type QueuedCarts interface {
-	QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error)
-	DequeueErasures(ctx context.Context, entries []store.QueueEntry) error
-	QueuesSuffice() bool
-	ReportsGuests() bool
-}
-
-var _ QueuedCarts = (*cart.Service)(nil)
-
 const (
 	queueEvery    = 30 * time.Second // the pause after a pass that has emptied the erasure queue
 	queuePageSize = 10 * batchSize
@@ -189,11 +177,11 @@ const (
 // erasureQueueJob returns the job that completes the erasures that were deferred, or that a node failed to send to the
 // ledger. A deferred erasure stays in the queue, so it also survives a failover of the ledger, and a rollback to a release
 // that does not read the ledger's record of it.
-func (s *Service) erasureQueueJob(carts QueuedCarts) job {
+func (s *Service) erasureQueueJob() job {
 	return job{"erase queued carts", reviewSoon - queueDelay, func(ctx context.Context) (failure error) {
 		drained := true
 		for after, more := int64(0), true; more; {
-			page, err := carts.QueuedErasures(ctx, after, queuePageSize)
+			page, err := s.carts.QueuedErasures(ctx, after, queuePageSize)
 			if err != nil {
 				return err
 			}
@@ -219,7 +207,7 @@ func (s *Service) erasureQueueJob(carts QueuedCarts) job {
 				left, err := s.eraseEach(ctx, known)
 				drained = drained && len(left) == 0
 				entries = slices.DeleteFunc(entries, func(e store.QueueEntry) bool { return slices.Contains(left, e.ID) })
-				dequeueErr := carts.DequeueErasures(ctx, entries)
+				dequeueErr := s.carts.DequeueErasures(ctx, entries)
 				failure = cmp.Or(failure, err, dequeueErr)
 			}
 		}

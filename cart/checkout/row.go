@@ -20,7 +20,7 @@ type Row struct {
 	Personal []byte // the encoded note, email address, addresses and metadata; empty after an erasure
 
 	// EarlierAttempts has the number, start time and reference of the payment attempts before the latest, oldest first.
-	// It may be incomplete, because releases up to 0.3.0 did not keep them, and a [Ledger] need not.
+	// It may be incomplete, because releases up to 0.3.0 did not keep them.
 	EarlierAttempts []Payment
 	// Watches has the watches of the attempts that nodes started through the shop's payment endpoint, oldest first.
 	Watches []Watch `json:",omitempty"`

@@ -13,30 +13,7 @@ import (
 	"cartd/cart/privacy"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
-
-// Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
-type Carts interface {
-	Read(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
-	Inspect(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
-	ClearSale(ctx context.Context, id rules.ID, sold rules.Claim) (done bool, err error)
-	List(ctx context.Context, q cart.Search) (cart.Page, error)
-
-	Erase(ctx context.Context, q *cart.Request) (store.Reached, error)
-	Erased(ctx context.Context, id rules.ID) (bool, error)
-	CartsOf(ctx context.Context, customer string) ([]store.Listed, error)
-	EraseCustomer(ctx context.Context, customer string, want store.Durability) (store.Reached, error)
-	ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error)
-	StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error)
-	ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error)
-
-	Limits() rules.Limits
-	Moment() rules.Moment
-	Scheduler() cart.Scheduler
-}
-
-var _ Carts = (*cart.Service)(nil)
 
 // Options configures a [Service]. Carts and Ledger are required.
 type Options struct {
@@ -69,8 +46,8 @@ type Options struct {
 
 // Service opens, completes and cancels checkouts on one node. It is safe for concurrent use.
 type Service struct {
-	carts     fullCarts
-	ledger    fullLedger
+	carts     Carts
+	ledger    Ledger
 	quotes    *quote.Service
 	ttl       time.Duration
 	timeout   time.Duration
@@ -104,12 +81,12 @@ func New(o Options) *Service {
 		o.Quotes = quote.New(quote.Options{Carts: o.Carts})
 	}
 	s := &Service{
-		carts: completeCarts(o.Carts), ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
+		carts: o.Carts, ledger: o.Ledger, gate: o.Gate,
+		ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout),
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region, quotes: o.Quotes,
 		separateGuestOrders: !o.ShareGuestOrders, watchesDue: make(chan struct{}, 1),
 	}
-	s.ledger = completeLedger(o.Ledger, s.now)
 	if o.QueueDir != "" {
 		s.loadQueues(o.QueueDir)
 	}
@@ -153,8 +130,6 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 		return errNoWatches
 	case errors.Is(err, ErrRefundOwed):
 		return errFarTooLate
-	case errors.Is(err, errNotSelective):
-		return errNoEraser
 	case errors.Is(err, ErrNoPayments):
 		return errNoPayments
 	case errors.Is(err, ErrNotFound):

@@ -1,9 +1,6 @@
 package checkout
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // TaskKind says why a task exists.
 type TaskKind string
@@ -52,9 +49,4 @@ type TaskPage struct {
 	Tasks  []Task
 	More   bool
 	Counts map[TaskKind]int64 // of all tasks, regardless of the query; has no zeros
-}
-
-// TaskLedger lists tasks.
-type TaskLedger interface {
-	Tasks(ctx context.Context, q TaskQuery, now time.Time) (TaskPage, error)
 }

@@ -19,13 +19,6 @@ var errNoWatches = &rules.Error{
 	Err:    ErrNoWatchTable,
 }
 
-// watchLedger is the part of a ledger that changes watches together with their attempts.
-type watchLedger interface {
-	SetWatchedReference(ctx context.Context, id ID, attempt int, reference string, now time.Time) (Head, error)
-	FailUnlessProcessing(ctx context.Context, id ID, attempt int) (Head, error)
-	RestartWatches(ctx context.Context, id ID, attempts []int, now time.Time) error
-}
-
 // Watch returns the watch of an attempt. It reports false for an attempt that a back end started.
 func (c *Checkout) Watch(attempt int) (Watch, bool) {
 	i := slices.IndexFunc(c.Watches, func(w Watch) bool { return w.Attempt == attempt })

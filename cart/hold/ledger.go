@@ -1,28 +1,10 @@
 package hold
 
 import (
-	"context"
 	"errors"
 
 	"cartd/cart/rules"
 )
-
-// Ledger is the part of a checkout ledger that reads holds. Without it, no checkout with holds can open.
-//
-// Such a ledger also enforces the holds of a sale. If one does not fit, starting a payment attempt, or completing a checkout
-// that has no pending attempt, changes nothing and returns an [*UnavailableError]. A competing sale, a pending payment and a
-// closed checkout take precedence over that error.
-type Ledger interface {
-	// CheckHolds returns an [*UnavailableError] unless all holds fit. The pending attempts of the given carts do not count.
-	// It neither writes nor locks.
-	CheckHolds(ctx context.Context, holds []Hold, carts []rules.ID) error
-
-	// HoldUsage returns the usage of a key, which is zero for an unknown key.
-	HoldUsage(ctx context.Context, key Hash) (Usage, error)
-
-	// HoldUsages returns the usage of those keys that a payment or a sale has ever taken, with one read.
-	HoldUsages(ctx context.Context, keys []Hash) (map[Hash]Usage, error)
-}
 
 // ErrNoTables is returned by a ledger that is not set up to store holds.
 var ErrNoTables = errors.New("the ledger has no tables for holds")

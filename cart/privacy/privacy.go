@@ -8,7 +8,6 @@ package privacy
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"cartd/cart/rules"
@@ -25,26 +24,11 @@ type Merge struct {
 	FromMarker, IntoMarker rules.ID `json:",omitzero"`
 }
 
-// ErrNoMerges is returned by a ledger that is not set up to record merges.
-var ErrNoMerges = errors.New("the ledger has no table for merges of customers; run cartd migrate as the owner of its tables")
-
 // Reminder is a cart.abandoned event that has not been delivered.
 type Reminder struct {
 	ID   string
 	Cart rules.ID
 	Data []byte // the cart as JSON
-}
-
-// Ledger is the part of a checkout ledger that links data to a person.
-type Ledger interface {
-	// RecordMerge records a merge of customers, or renews the latest one of from. It may return [ErrNoMerges].
-	RecordMerge(ctx context.Context, from, into string, now time.Time) error
-
-	// Merges returns the merges from and into a customer, oldest first.
-	Merges(ctx context.Context, customer string) ([]Merge, error)
-
-	// Reminders returns the reminders that have an email address and no customer, oldest first.
-	Reminders(ctx context.Context, email string) ([]Reminder, error)
 }
 
 // IDs names carts and checkouts.

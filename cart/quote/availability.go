@@ -11,7 +11,7 @@ import (
 
 // Products returns the catalog's terms for valid, canonical SKUs. It asks the shop at most once.
 func (s *Service) Products(ctx context.Context, currency string, skus []string) []rules.Supply {
-	prices := s.pricer.Prices()
+	prices := s.carts.Prices()
 	products := make([]rules.Supply, len(skus))
 	lookUp := func() {
 		for i, sku := range skus {

@@ -27,7 +27,7 @@ func (s *Service) QuoteLines(
 	if err != nil {
 		return nil, Quote{}, err
 	}
-	r := request{service: s, id: id, access: a, lines: lines, prices: s.pricer.Prices(), texts: true}
+	r := request{service: s, id: id, access: a, lines: lines, prices: s.carts.Prices(), texts: true}
 	return r.display(ctx, state)
 }
 
@@ -113,7 +113,7 @@ func (r *request) view(state *rules.State) rules.View {
 // also covers the selected lines of whole, if not nil.
 func (r *request) check(ctx context.Context, state, whole *rules.State) rules.PriceCheck {
 	check := r.prices.Check(state, r.texts)
-	confirms := cart.IsCheckout(ctx) && r.service.pricer.HasLiveCatalog()
+	confirms := cart.IsCheckout(ctx) && r.service.carts.HasLiveCatalog()
 	if !confirms && !r.prices.Pending() {
 		return check
 	}

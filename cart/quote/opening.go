@@ -17,7 +17,7 @@ type Opening struct {
 // Open returns the Opening for a request that is authorized for the cart id. The checkout covers the given lines, or the
 // whole cart if lines is nil.
 func (s *Service) Open(id rules.ID, a cart.Access, lines []rules.LineID) *Opening {
-	return &Opening{request: request{service: s, id: id, access: a, lines: lines, prices: s.pricer.Prices()}}
+	return &Opening{request: request{service: s, id: id, access: a, lines: lines, prices: s.carts.Prices()}}
 }
 
 var (

@@ -20,7 +20,7 @@ type sampler interface {
 func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State, lines []rules.LineID) (Quote, error) {
 	ctx, span := s.begin(ctx, Display)
 	defer span.End()
-	r := request{service: s, id: id, lines: lines, prices: s.pricer.Prices()}
+	r := request{service: s, id: id, lines: lines, prices: s.carts.Prices()}
 	view := r.view(state)
 	if err := s.gate(); err != nil {
 		return s.withoutShop(span, &view, nil), nil //nolint:nilerr // a closed gate counts as a shop that does not respond

@@ -22,7 +22,7 @@ type Recheck struct {
 // It asks the shop's catalog endpoint if a listing is not fresh. It also asks before it reports a product, because this node's
 // cache may be older than the checkout. If the shop does not respond, only the fresh listings count.
 func (s *Service) Recheck(ctx context.Context, offer *rules.Offer, holds []hold.Hold, catalogPriced []int) Recheck {
-	prices := s.pricer.Prices()
+	prices := s.carts.Prices()
 	result := recheck(prices, offer, holds, catalogPriced)
 	reportsProduct := result.Withdrawn != "" || result.NewlyLimited != ""
 	if !prices.Pending() && !reportsProduct {

@@ -16,24 +16,10 @@ import (
 type Carts interface {
 	Read(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
 	Limits() rules.Limits
-}
-
-// Pricer is an optional interface of [Carts]. Without it, quotes use the prices that are stored in the cart. See
-// [cart.Service] for the methods.
-type Pricer interface {
 	Prices() cart.Prices
 	HasLiveCatalog() bool
 	InShopScope(state *rules.State) bool
 }
-
-var _ Pricer = (*cart.Service)(nil)
-
-// noCatalog is the [Pricer] for [Carts] that are none.
-type noCatalog struct{}
-
-func (noCatalog) Prices() cart.Prices           { return cart.Prices{} }
-func (noCatalog) HasLiveCatalog() bool          { return false }
-func (noCatalog) InShopScope(*rules.State) bool { return true }
 
 // Options configure a [Service]. Only Carts is required.
 type Options struct {
@@ -52,7 +38,6 @@ const DefaultTimeout = 2 * time.Second
 // Service computes quotes on one node. It is safe for concurrent use.
 type Service struct {
 	carts   Carts
-	pricer  Pricer
 	shop    Shop
 	timeout time.Duration
 	gate    func() error
@@ -64,12 +49,9 @@ type Service struct {
 
 // New returns a Service.
 func New(o Options) *Service {
-	s := &Service{carts: o.Carts, pricer: noCatalog{}, shop: o.Shop, timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate}
-	if p, ok := o.Carts.(Pricer); ok {
-		s.pricer = p
-	}
+	s := &Service{carts: o.Carts, shop: o.Shop, timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate}
 	if o.TracksUsage {
-		s.usage = hold.NewCache(func() iter.Seq2[string, int64] { return s.pricer.Prices().SalesLimits() })
+		s.usage = hold.NewCache(func() iter.Seq2[string, int64] { return s.carts.Prices().SalesLimits() })
 	}
 	if s.gate == nil {
 		s.gate = func() error { return nil }
@@ -78,11 +60,11 @@ func New(o Options) *Service {
 }
 
 // Asks reports whether the quote of a cart comes from the shop's quote endpoint.
-func (s *Service) Asks(state *rules.State) bool { return s.shop != nil && s.pricer.InShopScope(state) }
+func (s *Service) Asks(state *rules.State) bool { return s.shop != nil && s.carts.InShopScope(state) }
 
 // Wait returns how long a quote or the opening of a checkout may wait for the shop. Add it to the request's deadline.
 func (s *Service) Wait() (d time.Duration) {
-	if s.pricer.HasLiveCatalog() {
+	if s.carts.HasLiveCatalog() {
 		d += s.timeout
 	}
 	if s.shop != nil {

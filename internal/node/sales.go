@@ -41,11 +41,6 @@ type sales struct {
 	copies     copyWatch
 }
 
-// ownLedger is cartd's ledger with no method overridden, so the checkout service may combine calls.
-type ownLedger struct{ sqlledger.Polled }
-
-func (ownLedger) AllowCombinedCalls() {}
-
 // polled returns the ledger for background work, whose polls run no statements while nothing is pending.
 func (s *sales) polled() sqlledger.Polled { return sqlledger.Polled{Ledger: s.ledger} }
 
@@ -124,7 +119,7 @@ func (n *Node) startSales() *checkout.Service {
 		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)
 	}
 	if s.ledger != nil {
-		o.Ledger, o.Gate = ownLedger{s.polled()}, s.gate.check
+		o.Ledger, o.Gate = s.polled(), s.gate.check
 		n.watchLedger()
 		if c.Checkout.WebhookURL != "" {
 			o.AbandonedAfter = c.Checkout.AbandonedAfter

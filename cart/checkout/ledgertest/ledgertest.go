@@ -1,12 +1,9 @@
 // Package ledgertest provides conformance tests for implementations of checkout.Ledger. Every ledger must pass [Run].
-//
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
 package ledgertest
 
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,23 +14,33 @@ import (
 	"cartd/cart/rules"
 )
 
-// Run runs the conformance tests. open must return an empty ledger on each call.
+// Run runs the conformance tests. On each call, open must return an empty ledger that has webhooks enabled.
 func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
-	for name, test := range map[string]func(Shop){
-		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel,
-		"List": list, "Due": due, "Abandon": abandon, "Erase": erase, "Known": known, "Attribute": attribute, "Purge": purge,
+	RunWithoutAdditions(t, open)
+	run(t, open, map[string]func(Shop){
+		"Attempts": attempts, "Reservation": reservation, "AttemptNeedsAnOpenCheckout": attemptNeedsAnOpenCheckout,
+		"CancelWhilePending": cancelWhilePending, "LatePayment": latePayment, "TryReference": tryReference,
+		"RacingPayments": racingPayments, "RacingCancellation": racingCancellation,
+		"SaleDuringManagedAttempt": saleDuringManagedAttempt, "Watches": watches, "Holds": holds,
+		"EraseWhilePending": eraseWhilePending, "AttemptAfterErasure": attemptAfterErasure, "EraseDeleted": eraseDeleted, "Merges": merges,
+	})
+}
+
+// RunWithoutAdditions runs the part of [Run] that a ledger must pass even before cartd migrate has added its later tables.
+func RunWithoutAdditions(t *testing.T, open func(*testing.T) checkout.Ledger) {
+	run(t, open, map[string]func(Shop){
+		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel, "SoldBy": soldBy,
+		"List": list, "ListFilters": listFilters, "OfCarts": ofCarts, "UndeliveredOrders": undeliveredOrders,
+		"Known": known, "Attribute": attribute, "Reminders": reminders,
+		"Erase": erase, "ErasureMarker": erasureMarker, "EraseGuests": eraseGuests, "EraseCheckouts": eraseCheckouts,
+		"Due": due, "Abandon": abandon, "Purge": purge,
 		"RacingOpenings": racingOpenings, "RacingSales": racingSales, "RacingErasure": racingErasure,
-	} {
+	})
+}
+
+func run(t *testing.T, open func(*testing.T) checkout.Ledger, tests map[string]func(Shop)) {
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(Shop{t, open(t)}) })
-	}
-	for name, test := range paymentTests {
-		t.Run(name, func(t *testing.T) {
-			l := open(t)
-			if _, ok := l.(checkout.PaymentLedger); !ok {
-				t.Skip("the ledger is not a checkout.PaymentLedger")
-			}
-			test(Shop{t, l})
-		})
 	}
 }
 
@@ -120,32 +127,6 @@ func cancel(s Shop) {
 	s.Equal("canceling a sale", s.Cancel(again), checkout.Completed)
 }
 
-func list(s Shop) {
-	a, b, c := Fresh("ann"), Fresh("bob").again(time.Minute), Fresh("ann")
-	b.Row.ID[0], c.Row.ID[0], c.Row.CreatedAt = 1, 2, b.Row.CreatedAt
-	s.Open(c)
-	s.Open(b)
-	s.Buy(a)
-	for q, offers := range map[checkout.Query][]Offer{
-		{Limit: 9}:                            {a, b, c},
-		{Limit: 2}:                            {a, b},
-		{Limit: 9, Customer: "ann"}:           {a, c},
-		{Limit: 9, Cart: b.Row.Cart}:          {b},
-		{Limit: 9, State: checkout.Completed}: {a},
-		{Limit: 9, State: checkout.Open, Customer: "ann"}: {c},
-
-		{Limit: 9, After: &checkout.Position{Created: b.Row.CreatedAt.UnixMilli(), ID: b.Row.ID}}: {c},
-	} {
-		var want []checkout.Row
-		for _, o := range offers {
-			want = append(want, s.Get(o))
-		}
-		got, err := s.Ledger.List(s.Context(), q)
-		s.Check(err)
-		s.Equal(fmt.Sprintf("%+v", q), got, want)
-	}
-}
-
 func due(s Shop) {
 	ask := func(now time.Time, after checkout.ID) checkout.Due {
 		d, err := s.Ledger.Due(s.Context(), now, after, 2)
@@ -180,42 +161,6 @@ func abandon(s Shop) {
 		s.Check(err)
 		s.Equal("searched in "+region, through.UTC(), want)
 	}
-}
-
-func erase(s Shop) {
-	sold, asGuest, other := s.Buy(Fresh("ann")), s.Buy(Fresh("")), s.Buy(Fresh(""))
-	open, unknown := Fresh("ann"), Fresh("")
-	s.Open(open)
-	s.Erase("ann", asGuest.Row.Cart, asGuest.Row.Cart)
-	s.Erase("", unknown.Row.Cart)
-	s.WantAnonymous(sold)
-	s.WantAnonymous(asGuest)
-	s.Equal("the customer's open checkout", s.Get(open), checkout.Row{})
-	s.Equal("personal data of another cart", s.Get(other).Personal, other.Row.Personal)
-	s.Refuse(sold.Rival(), sold)
-	_, err := s.Ledger.Insert(s.Context(), unknown.Opening)
-	s.Equal("opening of an erased cart", err, checkout.ErrErased)
-	s.Equal("an erased cart is abandoned", s.Abandon(unknown), false)
-}
-
-func known(s Shop) {
-	sold, erased := s.Buy(Fresh("")).Row.Cart, s.Buy(Fresh("")).Row.Cart
-	s.Buy(Fresh(""))
-	s.Erase("", erased)
-	found, err := s.Ledger.Known(s.Context(), []rules.ID{erased, sold, NewID()})
-	s.Check(err)
-	s.Equal("known carts", found, []rules.ID{sold})
-}
-
-func attribute(s Shop) {
-	asGuest, erased, bobs, other := s.Buy(Fresh("")), s.Buy(Fresh("")), s.Buy(Fresh("bob")), s.Buy(Fresh(""))
-	s.Erase("", erased.Row.Cart)
-	s.Check(s.Ledger.Attribute(s.Context(), "ann", []rules.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
-	s.Equal("customers of the checkouts", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer},
-		[]string{"ann", "bob", ""})
-	s.WantAnonymous(erased)
-	s.Erase("ann")
-	s.WantAnonymous(asGuest)
 }
 
 func purge(s Shop) {

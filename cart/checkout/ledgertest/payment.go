@@ -3,7 +3,6 @@ package ledgertest
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,20 +10,10 @@ import (
 	"cartd/cart/rules"
 )
 
-// paymentTests apply to a checkout.PaymentLedger. The filters of a list are among them, because they are as new.
-var paymentTests = map[string]func(Shop){
-	"Attempts": attempts, "Reservation": reservation, "AttemptNeedsAnOpenCheckout": attemptNeedsAnOpenCheckout,
-	"CancelWhilePending": cancelWhilePending, "LatePayment": latePayment, "EraseWhilePending": eraseWhilePending,
-	"RacingPayments": racingPayments, "RacingCancellation": racingCancellation, "ListFilters": listFilters,
-	"SaleDuringManagedAttempt": saleDuringManagedAttempt, "AttemptAfterErasure": attemptAfterErasure,
-}
-
-func (s Shop) payments() checkout.PaymentLedger { return s.Ledger.(checkout.PaymentLedger) }
-
 // StartPayment tries to start a payment attempt for an opened offer.
 func (s Shop) StartPayment(o Offer) checkout.Reserved {
 	s.Helper()
-	result, err := s.payments().StartPayment(s.Context(), o.Sale)
+	result, err := s.Ledger.StartPayment(s.Context(), o.Sale)
 	s.Check(err)
 	return result
 }
@@ -40,7 +29,7 @@ func (s Shop) Reserve(o Offer) Offer {
 // FailPayment fails an attempt, and returns the checkout's attempts.
 func (s Shop) FailPayment(o Offer, attempt int) checkout.Attempts {
 	s.Helper()
-	head, err := s.payments().FailPayment(s.Context(), o.Row.ID, attempt)
+	head, err := s.Ledger.FailPayment(s.Context(), o.Row.ID, attempt)
 	s.Check(err)
 	return head.Attempts
 }
@@ -48,7 +37,7 @@ func (s Shop) FailPayment(o Offer, attempt int) checkout.Attempts {
 // SetReference sets the reference of an attempt, and returns the checkout's attempts.
 func (s Shop) SetReference(o Offer, attempt int, reference string) checkout.Attempts {
 	s.Helper()
-	head, err := s.payments().SetPaymentReference(s.Context(), o.Row.ID, attempt, reference)
+	head, err := s.Ledger.SetPaymentReference(s.Context(), o.Row.ID, attempt, reference)
 	s.Check(err)
 	return head.Attempts
 }
@@ -57,7 +46,7 @@ func (s Shop) SetReference(o Offer, attempt int, reference string) checkout.Atte
 func (s Shop) WantBlocked(o, pending Offer, attempt int) {
 	s.Helper()
 	s.Open(o)
-	_, errStart := s.payments().StartPayment(s.Context(), o.Sale)
+	_, errStart := s.Ledger.StartPayment(s.Context(), o.Sale)
 	_, _, errSell := s.Ledger.Sell(s.Context(), o.Sale)
 	for _, err := range []error{errStart, errSell} {
 		got, _ := errors.AsType[*checkout.PaymentPendingError](err)
@@ -68,7 +57,7 @@ func (s Shop) WantBlocked(o, pending Offer, attempt int) {
 
 func attempts(s Shop) {
 	o := Fresh("")
-	_, err := s.payments().StartPayment(s.Context(), o.Sale)
+	_, err := s.Ledger.StartPayment(s.Context(), o.Sale)
 	s.Equal("not found", errors.Is(err, checkout.ErrNotFound), true)
 	s.Open(o)
 	want := o.Row.Head
@@ -106,6 +95,20 @@ func attempts(s Shop) {
 		head, _ = s.Sell(late)
 		s.Equal("the attempt that paid after a failure", head.Attempts.PaidBy, paidBy)
 	}
+}
+
+func tryReference(s Shop) {
+	o := s.Reserve(Fresh(""))
+	for _, try := range []struct {
+		attempt int
+		changes bool
+	}{{2, false}, {1, true}, {1, false}} {
+		row, changed, err := s.Ledger.TryPaymentReference(s.Context(), o.Row.ID, try.attempt, "pi_1")
+		s.Check(err)
+		s.Equal("the reference has changed", changed, try.changes)
+		s.Equal("the returned row", row, s.Get(o))
+	}
+	s.Equal("the reference", s.Get(o).Attempts.Reference, "pi_1")
 }
 
 func reservation(s Shop) {
@@ -148,7 +151,7 @@ func attemptNeedsAnOpenCheckout(s Shop) {
 
 func (s Shop) cancelUnlessPending(o Offer, now time.Time) checkout.State {
 	s.Helper()
-	head, err := s.payments().CancelUnlessPending(s.Context(), o.Row.ID, now)
+	head, err := s.Ledger.CancelUnlessPending(s.Context(), o.Row.ID, now)
 	s.Check(err)
 	return head.State
 }
@@ -167,11 +170,9 @@ func latePayment(s Shop) {
 	paid, forgotten := s.Reserve(Fresh("")), s.Reserve(Fresh(""))
 	const last = checkout.DefaultTTL + checkout.LatePayment - time.Minute
 	beingPaid := func(after time.Duration, want []rules.ID) {
-		if inspector, ok := s.Ledger.(checkout.Inspector); ok {
-			got, err := inspector.BeingPaid(s.Context(), []rules.ID{forgotten.Row.Cart}, time.Now().Add(after))
-			s.Check(err)
-			s.Equal("carts being paid", got, want)
-		}
+		got, err := s.Ledger.BeingPaid(s.Context(), []rules.ID{forgotten.Row.Cart}, time.Now().Add(after))
+		s.Check(err)
+		s.Equal("carts being paid", got, want)
 	}
 	_, errExpire := s.Ledger.Expire(s.Context(), time.Now().Add(last), 9)
 	_, errPurge := s.Ledger.Purge(s.Context(), time.Now().Add(last), 9)
@@ -231,7 +232,7 @@ func attemptAfterErasure(s Shop) {
 	s.Open(unpaid)
 	s.Erase("", unpaid.Row.Cart, pending.Row.Cart)
 
-	_, err := s.payments().StartPayment(s.Context(), unpaid.Sale)
+	_, err := s.Ledger.StartPayment(s.Context(), unpaid.Sale)
 	s.Equal(fmt.Sprintf("the attempt is refused (%v)", err), errors.Is(err, checkout.ErrCheckoutErased), true)
 	s.Equal("attempts after the refusal", s.Get(unpaid).Attempts, checkout.Attempts{})
 	s.Equal("a repeat finds the pending attempt", s.StartPayment(pending).Head.Pending(pending.Sale.Now), true)
@@ -271,7 +272,7 @@ func racingPayments(s Shop) {
 			var result checkout.Reserved
 			var err error
 			if i%2 == 0 {
-				result, err = s.payments().StartPayment(s.Context(), offers[i].Sale)
+				result, err = s.Ledger.StartPayment(s.Context(), offers[i].Sale)
 			} else {
 				result.Head, _, err = s.Ledger.Sell(s.Context(), offers[i].Sale)
 			}
@@ -301,54 +302,4 @@ func racingCancellation(s Shop) {
 		})
 		s.Equal("started attempts plus cancellations", wins.Load()+cancellations.Load(), int32(1))
 	}
-}
-
-func listFilters(s Shop) {
-	a, b, c, open := Fresh("ann"), Fresh("bob").again(time.Minute), Fresh("ann").again(2*time.Minute), Fresh("ann").again(3*time.Minute)
-	noon := a.Sale.Now.Add(time.Hour)
-	a.Sale.Now, b.Sale.Now, c.Sale.Now = noon.Add(time.Second), noon, noon // the order of completion is b, c, a
-	b.Row.ID[0], b.Sale.ID[0], c.Row.ID[0], c.Sale.ID[0] = 1, 1, 2, 2
-	c.Sale.OrderID = a.Sale.OrderID
-	s.Buy(a)
-	s.Buy(b)
-	s.Buy(c)
-	s.Open(open)
-	for q, offers := range map[checkout.Query][]Offer{
-		{}:                        {a, b, c, open},
-		{OrderID: a.Sale.OrderID}: {a, c},
-		{OrderID: "unknown"}:      {},
-		{Customer: "ann"}:         {a, c, open},
-
-		{CompletedFrom: noon}:                                {b, c, a},
-		{CompletedFrom: noon.Add(time.Microsecond)}:          {a},
-		{CompletedBefore: a.Sale.Now}:                        {b, c},
-		{CompletedBefore: a.Sale.Now.Add(time.Microsecond)}:  {b, c, a},
-		{CompletedFrom: noon, Customer: "ann"}:               {c, a},
-		{CompletedFrom: noon, State: checkout.Open}:          {},
-		{CompletedBefore: a.Sale.Now, OrderID: "order-none"}: {},
-	} {
-		var want []checkout.ID
-		for _, o := range offers {
-			want = append(want, o.Row.ID)
-		}
-		s.Equal(fmt.Sprintf("%+v", q), s.listOneByOne(q), want)
-		q.NewestFirst = true
-		slices.Reverse(want)
-		s.Equal(fmt.Sprintf("%+v", q), s.listOneByOne(q), want)
-	}
-}
-
-func (s Shop) listOneByOne(q checkout.Query) (ids []checkout.ID) {
-	for q.Limit = 1; len(ids) < 10; {
-		rows, err := s.Ledger.List(s.Context(), q)
-		s.Check(err)
-		if len(rows) == 0 {
-			break
-		}
-		ids, q.After = append(ids, rows[0].ID), &checkout.Position{Created: rows[0].CreatedAt.UnixMilli(), ID: rows[0].ID}
-		if q.ByCompletion() {
-			q.After.Created = rows[0].CompletedAt.UnixMilli()
-		}
-	}
-	return ids
 }

@@ -30,18 +30,15 @@ func createOlderLedger(t *testing.T, url string) *basepg.DB {
 	return db
 }
 
-// withoutPayments hides the methods of checkout.PaymentLedger.
-type withoutPayments struct{ checkout.Ledger }
-
 func TestRoleThatCannotAddThePaymentTables(t *testing.T) {
 	pg := startServer(t)
 	db := createOlderLedger(t, pg.URL)
 	execute(t, pg.URL, `CREATE ROLE "the shop" LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO "the shop"`)
 	n := open(t, strings.Replace(pg.URL, "cartd@", "the%20shop@", 1), Options{})
-	ledgertest.Run(t, func(t *testing.T) checkout.Ledger {
+	ledgertest.RunWithoutAdditions(t, func(t *testing.T) checkout.Ledger {
 		execute(t, pg.URL, truncate)
-		return withoutPayments{n.l}
+		return n.l
 	})
 	follower := open(t, strings.Replace(pg.URL, "cartd@", "the%20shop@", 1), Options{Lag: time.Hour})
 	sold, o := n.Buy(ledgertest.Fresh("")), ledgertest.Fresh("")

@@ -7,12 +7,13 @@ import (
 
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/migrations/additions"
 )
 
 func TestLedgerWithOnlyThePaymentTables(t *testing.T) {
 	pg := startServer(t)
 	db := createOlderLedger(t, pg.URL)
-	execute(t, pg.URL, strings.Join(sqlledger.CreatePaymentTables("BYTEA", "TIMESTAMPTZ"), ";")+`;
+	execute(t, pg.URL, strings.Join(additions.Payments.SQL(), ";")+`;
 		CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop`)
 	url := strings.Replace(pg.URL, "cartd@", "shop@", 1)

@@ -1,14 +1,10 @@
 package sqlite
 
 import (
-	"context"
-	"database/sql"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"cartd/cart/checkout/ledgertest"
-	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
 	"cartd/internal/testutil/filetest"
 	"cartd/migrations/additions"
@@ -73,47 +69,4 @@ func TestBackupWithOnlyThePaymentTables(t *testing.T) {
 	_, err = l.Join(t.Context(), backup)
 	s.Check(err)
 	restored.WantBlocked(paying.Rival(), paying, 1)
-}
-
-// outside is a sqlledger.Database as a program outside this module may have written it for release 0.3.0.
-type outside struct {
-	*database
-	dialect *sqlledger.Dialect
-}
-
-func (o outside) Run(ctx context.Context, t sqlledger.Transaction) error {
-	return o.db.Transact(ctx, t.ReadOnly(), func(tx *sql.Tx) (err error) {
-		for _, s := range t {
-			text, args := o.dialect.Translate(s)
-			for i, arg := range args {
-				if list, ok := arg.([][]byte); ok {
-					args[i] = jsonList(list)
-				}
-			}
-			s.Rows, err = collect(tx.Query(text, args...))
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func TestDatabaseOutsideTheModule(t *testing.T) {
-	d := openDatabase(t)
-	_, err := d.db.ExecContext(t.Context(), asThirdRelease+"DROP TABLE cartd_ledger_payments; DROP TABLE cartd_ledger_reservations;"+
-		strings.Join(sqlledger.CreatePaymentTables("BLOB", "TEXT"), ";"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	db := outside{d, &sqlledger.Dialect{Parameter: syntax.Parameter, In: syntax.In, From: syntax.From}}
-	s := ledgertest.Shop{TB: t, Ledger: sqlledger.New(db, sqlledger.Options{}, nil)}
-	paying := s.Reserve(ledgertest.Fresh(""))
-	s.SetReference(paying, 1, "pi_1")
-	s.Sell(paying)
-	s.Equal("reference", s.Get(paying).Attempts.Reference, "pi_1")
-	s.Check(db.Run(t.Context(), sqlledger.Transaction{
-		{SQL: "DELETE FROM cartd_ledger_attempts"},
-		{SQL: "SELECT cart FROM cartd_ledger_deferred_erasures"},
-	}))
 }

@@ -7,9 +7,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// OfCarts returns all checkouts of the carts, in one round trip.
-//
-// The method is for package checkout.
+// OfCarts implements [checkout.Reports].
 func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
 	if l.notCreated() {
 		return nil, nil
@@ -22,9 +20,7 @@ func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row,
 	return asRows(found.Rows), nil
 }
 
-// UndeliveredSales returns those of the checkouts whose checkout.completed event is still in the outbox, even if it was given up.
-//
-// The method is for package checkout.
+// UndeliveredSales implements [checkout.Reports].
 func (l *Ledger) UndeliveredSales(ctx context.Context, ids []checkout.ID) ([]checkout.ID, error) {
 	if l.notCreated() {
 		return nil, nil

@@ -7,9 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"cartd/cart/checkout/internal/dialect"
-	"cartd/migrations/additions"
 )
 
 // Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.
@@ -72,64 +69,6 @@ func (t Transaction) Clone() Transaction {
 // ReadOnly reports whether no statement writes.
 func (t Transaction) ReadOnly() bool {
 	return !slices.ContainsFunc(t, func(s *Statement) bool { return !strings.HasPrefix(s.SQL, "SELECT") })
-}
-
-// Dialect translates statements for a [Database] outside this module. Such a database has no added tables other than those
-// of [CreatePaymentTables], so the others read as empty and are not written.
-type Dialect struct {
-	Parameter func(position int, value any) string // returns the placeholder for a 1-based position; may depend on the value's type
-	In, From  string                               // format strings that replace "IN @name" and "FROM @name"
-	RowLocks  bool                                 // the database supports FOR UPDATE
-	// NoPayments translates for a ledger without the tables for payment attempts. Its Database must reject a transaction
-	// with checkout.ErrNoPayments if [Transaction.StoresPayments].
-	NoPayments bool
-
-	cache dialect.Cache
-}
-
-// Translate returns the statement in the database's syntax, with positional arguments.
-func (d *Dialect) Translate(s *Statement) (sql string, args []any) {
-	missing := dialect.All
-	if !d.NoPayments {
-		missing &^= dialect.Payments
-	}
-	syntax := dialect.Syntax{Parameter: d.Parameter, In: d.In, From: d.From, RowLocks: d.RowLocks}
-	return d.cache.Translate(syntax, missing, s.SQL, s.Args)
-}
-
-// The tables and indexes in this file are additions to the schema. A Database outside this module creates them with these
-// functions.
-
-// The names of the tables for payment attempts.
-const (
-	PaymentsTable     = "cartd_ledger_payments"
-	ReservationsTable = "cartd_ledger_reservations"
-)
-
-// CreatePaymentTables returns the statements that create the tables for payment attempts if they are missing, given the
-// database's types for bytes and timestamps. They must run in one transaction.
-func CreatePaymentTables(bytes, timestamp string) []string {
-	types := strings.NewReplacer("BYTEA", bytes, "TIMESTAMPTZ", timestamp)
-	statements := additions.Payments.SQL()
-	for i, statement := range statements {
-		statements[i] = types.Replace(statement)
-	}
-	return statements
-}
-
-// Index is an index of the table cartd_ledger_checkouts.
-type Index struct {
-	Name       string
-	Definition string // the SQL that follows the table's name in CREATE INDEX
-}
-
-// ListIndexes returns the indexes without which a list by order id or completion time reads all checkouts.
-func ListIndexes() []Index {
-	var indexes []Index
-	for _, i := range additions.ListIndexes.Indexes {
-		indexes = append(indexes, Index{Name: i.Name, Definition: i.Definition})
-	}
-	return indexes
 }
 
 // StoresPayments reports whether t fails in a ledger without the tables for payment attempts.

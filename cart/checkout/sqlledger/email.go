@@ -107,7 +107,7 @@ func (l *Ledger) hashEmails(ctx context.Context, limit int) (more bool, _ error)
 // unportable matches the parts of an address that JSON may escape, or that databases may compare differently.
 var unportable = regexp.MustCompile(`[^a-zA-Z0-9@.+-]+`)
 
-// Reminders implements [privacy.Ledger].
+// Reminders implements [checkout.Owners].
 func (l *Ledger) Reminders(ctx context.Context, email string) (reminders []privacy.Reminder, _ error) {
 	if l.notCreated() {
 		return nil, nil

@@ -72,7 +72,7 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []rules.ID, n
 	return l.erase(ctx, append(asIDs[rules.ID](customerCarts), carts...), now, deleteUnsold)
 }
 
-// EraseGuests implements [checkout.GuestEraser].
+// EraseGuests implements [checkout.Erasures].
 func (l *Ledger) EraseGuests(ctx context.Context, carts []rules.ID, now time.Time) error {
 	if l.notCreated() {
 		return nil
@@ -123,7 +123,7 @@ func (l *Ledger) Attribute(ctx context.Context, customer string, guests []rules.
 // replaceGoods also assigns personal, whose trigger has SQLite scrub the file.
 const replaceGoods = "UPDATE cartd_ledger_offers SET goods = @goods, personal = personal WHERE id = @id AND goods <> @goods"
 
-// EraseCheckouts implements [checkout.SelectiveEraser].
+// EraseCheckouts implements [checkout.Erasures].
 func (l *Ledger) EraseCheckouts(ctx context.Context, ids []checkout.ID, now time.Time) error {
 	asCarts := make([]rules.ID, len(ids))
 	for i, id := range ids {
@@ -132,7 +132,7 @@ func (l *Ledger) EraseCheckouts(ctx context.Context, ids []checkout.ID, now time
 	return l.erase(ctx, asCarts, now, keepUnsold)
 }
 
-// EraseOptions implements [checkout.SelectiveEraser].
+// EraseOptions implements [checkout.Erasures].
 func (l *Ledger) EraseOptions(ctx context.Context, rows ...checkout.Row) error {
 	ids := make([]checkout.ID, len(rows))
 	for i, row := range rows {
@@ -155,7 +155,7 @@ func (l *Ledger) EraseOptions(ctx context.Context, rows ...checkout.Row) error {
 	return nil
 }
 
-// EraseAbandoned implements [checkout.SelectiveEraser].
+// EraseAbandoned implements [checkout.Erasures].
 func (l *Ledger) EraseAbandoned(ctx context.Context, cart rules.ID) (bool, error) {
 	if l.notCreated() {
 		return false, nil
@@ -165,7 +165,7 @@ func (l *Ledger) EraseAbandoned(ctx context.Context, cart rules.ID) (bool, error
 	return len(rows) > 0, err
 }
 
-// AnyErased implements [checkout.SelectiveEraser].
+// AnyErased implements [checkout.Erasures].
 func (l *Ledger) AnyErased(ctx context.Context, carts []rules.ID) (bool, error) {
 	if l.notCreated() {
 		return false, nil

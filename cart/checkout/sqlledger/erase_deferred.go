@@ -36,10 +36,7 @@ const (
 		isBeingPaid + " OR " + mayPayAgain + " OR " + isUndelivered + " OR " + wasJustSold + ")"
 )
 
-// EraseDeleted is like [Ledger.Erase] without a customer, but defers the erasure of a guest cart while one of its
-// checkouts has a pending payment or an undelivered checkout.completed event, or is open after a failed attempt. It returns
-// those carts. They can open no checkout and are not reported as abandoned. A later call completes their erasure,
-// as does [Ledger.Purge].
+// EraseDeleted implements [checkout.Erasures].
 func (l *Ledger) EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error) {
 	if l.notCreated() {
 		return nil, nil

@@ -180,7 +180,7 @@ func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, err
 	return startable.yielded() && checkHolds() != nil, nil
 }
 
-// CheckHolds implements [hold.Ledger].
+// CheckHolds implements [checkout.Holds].
 func (l *Ledger) CheckHolds(ctx context.Context, holds []hold.Hold, carts []rules.ID) error {
 	var t Transaction
 	result := l.addHoldCheck(ctx, &t, holds, carts)
@@ -190,7 +190,7 @@ func (l *Ledger) CheckHolds(ctx context.Context, holds []hold.Hold, carts []rule
 	return result()
 }
 
-// HoldUsage implements [hold.Ledger].
+// HoldUsage implements [checkout.Holds].
 func (l *Ledger) HoldUsage(ctx context.Context, key hold.Hash) (hold.Usage, error) {
 	var t Transaction
 	result := t.addExcess([]hold.Hold{{Hash: key}}, nil) // any usage exceeds a limit of 0

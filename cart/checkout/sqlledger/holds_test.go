@@ -113,7 +113,7 @@ func TestOtherRejectionsPrecedeHolds(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
 		s := open(t)
 		paying := s.Reserve(holdtest.Fresh("", shoe(1, 1)))
-		rival := holdtest.With(paying.Rival(), shoe(1, 1))
+		rival := paying.Rival().WithHolds(shoe(1, 1))
 		s.WantBlocked(rival, paying, 1)
 		s.Sell(paying)
 		s.Equal("sold by", s.StartPayment(rival).SoldBy, paying.Row.ID)

@@ -325,7 +325,7 @@ func (t *Transaction) addJoinedAttempts(row checkout.Row, s checkout.Sale) (chan
 // copyErasedAttempts joins the attempts whose checkouts an erasure has deleted from the other ledger. They have ended,
 // but may still be pending in l.
 func (l *Ledger) copyErasedAttempts(ctx context.Context, from *Ledger, read func(rows int)) error {
-	attempts := table{PaymentsTable, []string{"checkout"}, "checkout, " + packedAttempts + ", " + checkoutIsGone}
+	attempts := table{"cartd_ledger_payments", []string{"checkout"}, "checkout, " + packedAttempts + ", " + checkoutIsGone}
 	return from.scan(ctx, attempts, func(page [][]any) error {
 		defer read(len(page))
 		var t Transaction

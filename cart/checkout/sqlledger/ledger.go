@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
-	"cartd/cart/hold"
-	"cartd/cart/privacy"
 	"cartd/cart/rules"
 )
 
@@ -38,15 +36,7 @@ type Ledger struct {
 	lastAudit atomic.Pointer[auditedSales]
 }
 
-var (
-	_ checkout.Ledger          = (*Ledger)(nil)
-	_ checkout.Inspector       = (*Ledger)(nil)
-	_ checkout.GuestEraser     = (*Ledger)(nil)
-	_ checkout.SelectiveEraser = (*Ledger)(nil)
-	_ checkout.PaymentLedger   = (*Ledger)(nil)
-	_ privacy.Ledger           = (*Ledger)(nil)
-	_ hold.Ledger              = (*Ledger)(nil)
-)
+var _ checkout.Ledger = (*Ledger)(nil)
 
 // New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations, payment
 // attempts and erasures to it.
@@ -59,6 +49,9 @@ func New(db Database, opts Options, retained *Retained) *Ledger {
 
 // ID returns the ledger's unique id, or an error if the ledger is currently unusable. It does not query the database.
 func (l *Ledger) ID(context.Context) (string, error) { return l.db.ID() }
+
+// Database returns the driver that the ledger uses, so that another Ledger can share it.
+func (l *Ledger) Database() Database { return l.db }
 
 // Close waits for running transactions and closes the database.
 func (l *Ledger) Close() error { return l.db.Close() }

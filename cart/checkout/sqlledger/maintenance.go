@@ -96,13 +96,13 @@ var purges = []struct{ table, key, old string }{
 		(SELECT max(t.turn) FROM cartd_ledger_turns AS t WHERE t.cart = cartd_ledger_turns.cart) > turn) ORDER BY sold_at`},
 	{"cartd_ledger_sold", "entry", "sold_at < @before ORDER BY sold_at"},
 	{"cartd_ledger_outbox", "subject, type", "occurred_at < @before"},
-	{PaymentsTable, "checkout", "started_at < @before AND " + checkoutIsGone + " ORDER BY started_at"},
+	{"cartd_ledger_payments", "checkout", "started_at < @before AND " + checkoutIsGone + " ORDER BY started_at"},
 	{"cartd_ledger_attempts", "checkout, attempt", `started_at < @before AND
 		(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_attempts.checkout) = 0 ORDER BY started_at`},
 	{watchesTable, "checkout, attempt", "started_at < @before AND " + isOrphan + " ORDER BY started_at"},
 	{processingTable, "checkout, attempt", hasNoLiveWatch},
 	{mergesTable, "id", isObsoleteMerge + " ORDER BY merged_at"},
-	{ReservationsTable, "claim, checkout", "NOT (" + binding + ")"},
+	{"cartd_ledger_reservations", "claim, checkout", "NOT (" + binding + ")"},
 }
 
 // Purge deletes up to limit expired rows of each kind, and reports whether more may remain. The last call of a series

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/privacy"
 	"cartd/cart/rules"
@@ -26,12 +27,12 @@ var mergesCopy = tableCopy{
 	insertMerge + "WHERE TRUE ON CONFLICT (id) DO UPDATE SET merged_at = @now WHERE " + mergesTable + ".merged_at < @now",
 }
 
-// RecordMerge implements [privacy.Ledger].
+// RecordMerge implements [checkout.Owners].
 func (l *Ledger) RecordMerge(ctx context.Context, from, into string, now time.Time) error {
 	const isLatest = " WHERE from_customer = @from AND into_customer = @into AND merged_at = " +
 		"(SELECT max(merged_at) FROM " + mergesTable + " WHERE from_customer = @from)"
 	if l.notCreated() {
-		return privacy.ErrNoMerges
+		return checkout.ErrNoMerges
 	}
 	id := rules.NewID()
 	var t Transaction
@@ -43,12 +44,12 @@ func (l *Ledger) RecordMerge(ctx context.Context, from, into string, now time.Ti
 		return err
 	}
 	if !hasTable.yielded() {
-		return privacy.ErrNoMerges
+		return checkout.ErrNoMerges
 	}
 	return nil
 }
 
-// Merges implements [privacy.Ledger].
+// Merges implements [checkout.Owners].
 func (l *Ledger) Merges(ctx context.Context, customer string) (merges []privacy.Merge, _ error) {
 	if l.notCreated() {
 		return nil, nil

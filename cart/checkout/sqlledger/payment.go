@@ -45,7 +45,7 @@ func asAttempts(value any) checkout.Attempts {
 	}
 }
 
-// StartPayment implements [checkout.PaymentLedger].
+// StartPayment implements [checkout.Payments].
 //
 // The transaction claims the sale numbers and entries as a sale does, and gives them up again before it commits. That
 // fails if any of them is sold. It also makes the transaction take turns with every sale and attempt that it conflicts
@@ -103,7 +103,7 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 const setReference = updatePayment + `reference = @reference, revision = revision + 1
 	WHERE checkout = @id AND started = @attempt AND reference <> @reference AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id)`
 
-// SetPaymentReference implements [checkout.PaymentLedger].
+// SetPaymentReference implements [checkout.Payments].
 func (l *Ledger) SetPaymentReference(ctx context.Context, id checkout.ID, attempt int, reference string) (checkout.Head, error) {
 	var t Transaction
 	t.add(Args{"id": id[:], "attempt": int64(attempt), "reference": reference}, lockCheckout, setReference)
@@ -111,8 +111,7 @@ func (l *Ledger) SetPaymentReference(ctx context.Context, id checkout.ID, attemp
 	return row.Head, err
 }
 
-// TryPaymentReference does the work of Get and SetPaymentReference in one round trip, and reports whether it has changed the
-// reference. It changes nothing if the ledger may be incomplete.
+// TryPaymentReference implements [checkout.Payments].
 func (l *Ledger) TryPaymentReference(ctx context.Context, id checkout.ID, attempt int, reference string) (checkout.Row, bool, error) {
 	args := Args{"id": id[:], "attempt": int64(attempt), "reference": reference}
 	var t Transaction
@@ -121,7 +120,7 @@ func (l *Ledger) TryPaymentReference(ctx context.Context, id checkout.ID, attemp
 	return row, err == nil && changed.yielded(), err
 }
 
-// FailPayment implements [checkout.PaymentLedger].
+// FailPayment implements [checkout.Payments].
 func (l *Ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (checkout.Head, error) {
 	return l.failPayment(ctx, id, attempt, isUndecided)
 }
@@ -137,7 +136,7 @@ func (l *Ledger) failPayment(ctx context.Context, id checkout.ID, attempt int, a
 	return row.Head, err
 }
 
-// CancelUnlessPending implements [checkout.PaymentLedger].
+// CancelUnlessPending implements [checkout.Payments].
 func (l *Ledger) CancelUnlessPending(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
 	return l.cancel(ctx, id, now, undecided+" AND NOT ("+mayBePending+" AND "+unfailed+")")
 }

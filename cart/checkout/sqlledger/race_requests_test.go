@@ -216,7 +216,7 @@ func transaction(o ledgertest.Offer, statements ...string) request {
 		for _, sql := range statements {
 			t = append(t, &sqlledger.Statement{SQL: sql, Args: sqlledger.Args{"id": o.Row.ID[:]}})
 		}
-		return "", sqlledger.DatabaseOf(l).Run(ctx, t)
+		return "", l.Database().Run(ctx, t)
 	}}
 }
 

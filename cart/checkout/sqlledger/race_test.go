@@ -159,7 +159,7 @@ func appending(statements ...*sqlledger.Statement) rewrite {
 
 // intercept runs r with its contested write passed through edit.
 func (a arena) intercept(r request, edit rewrite) (result string, err error) {
-	db := &interceptor{Database: sqlledger.DatabaseOf(a.l), skip: r.earlierWrites, edit: edit}
+	db := &interceptor{Database: a.l.Database(), skip: r.earlierWrites, edit: edit}
 	return r.run(a.Context(), sqlledger.New(db, sqlledger.Options{Webhooks: true}, nil))
 }
 

@@ -82,7 +82,7 @@ func (result taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []che
 	return checkout.ID{}, free
 }
 
-// SoldBy implements [checkout.Inspector].
+// SoldBy implements [checkout.Sales].
 func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.ID]checkout.ID, error) {
 	sales := make([]checkout.Sale, len(rows))
 	for i, row := range rows {
@@ -110,7 +110,7 @@ func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.
 	return find(), nil
 }
 
-// BeingPaid implements [checkout.Inspector].
+// BeingPaid implements [checkout.Payments].
 func (l *Ledger) BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
 	rows, err := l.run(ctx, withLapses(Args{"carts": list(carts), "now": millis(now)}, now),
 		`SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND `+unindexedState+` = 'open' AND expires_at > @now

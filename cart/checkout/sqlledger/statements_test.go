@@ -43,7 +43,7 @@ var update = flag.Bool("update", false, "rewrite "+statementsFile)
 func TestStatementsOfAPurchase(t *testing.T) {
 	t.Parallel()
 	s := openTraced(t, pgtest.New(t), time.Minute) // the default lag of a node
-	r := &recorder{Database: sqlledger.DatabaseOf(s.l), numbers: make(map[string]string)}
+	r := &recorder{Database: s.l.Database(), numbers: make(map[string]string)}
 	l := sqlledger.New(r, sqlledger.Options{Webhooks: true}, nil)
 
 	for _, call := range purchasetest.Managed().Calls {

@@ -21,7 +21,7 @@ const (
 	fromTasks = " FROM (" + orderTasks + " UNION ALL " + refundTasks + ") AS tasks "
 )
 
-// Tasks returns a page of the undelivered orders and open refunds, oldest first.
+// Tasks implements [checkout.Reports].
 func (l *Ledger) Tasks(ctx context.Context, q checkout.TaskQuery, now time.Time) (checkout.TaskPage, error) {
 	args := Args{
 		"late": millis(now.Add(-checkout.LateOrder)), "kind": string(q.Kind), "limit": int64(q.Limit + 1),

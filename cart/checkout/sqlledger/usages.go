@@ -6,7 +6,7 @@ import (
 	"cartd/cart/hold"
 )
 
-// HoldUsages implements [hold.Ledger].
+// HoldUsages implements [checkout.Holds].
 func (l *Ledger) HoldUsages(ctx context.Context, keys []hold.Hash) (map[hold.Hash]hold.Usage, error) {
 	const pending = "SELECT CAST(sum(quantity) AS BIGINT) FROM cartd_ledger_holds WHERE hold = counter.id AND NOT sold"
 	usages := make(map[hold.Hash]hold.Usage)

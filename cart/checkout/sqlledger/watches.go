@@ -13,8 +13,7 @@ import (
 	"cartd/cart/checkout/internal/dialect"
 )
 
-// A transaction that changes several watches of a checkout locks that checkout first, so it cannot deadlock with a sale. The
-// exported methods in this file are for packages checkout and payment.
+// A transaction that changes several watches of a checkout locks that checkout first, so it cannot deadlock with a sale.
 
 const (
 	watchesTable = "cartd_ledger_watches"
@@ -94,8 +93,7 @@ func (t *Transaction) addSoldWatches(args Args) {
 		updateWatch+"due_at = @now"+ofSale+" AND coalesce(due_at, 0) > @now")
 }
 
-// SetWatchedReference is like [Ledger.SetPaymentReference], and also stores the reference with the attempt's watch. The watch
-// becomes live even if the attempt has ended, because there is now a payment to cancel.
+// SetWatchedReference implements [checkout.Watches].
 func (l *Ledger) SetWatchedReference(
 	ctx context.Context, id checkout.ID, attempt int, reference string, now time.Time,
 ) (checkout.Head, error) {
@@ -111,8 +109,7 @@ func (l *Ledger) SetWatchedReference(
 	return row.Head, err
 }
 
-// RestartWatches starts a new quiet period for attempts that have ended, and makes their watches due at its end. It resumes
-// watches that have ended, except that of the attempt that completed the checkout.
+// RestartWatches implements [checkout.Watches].
 func (l *Ledger) RestartWatches(ctx context.Context, id checkout.ID, attempts []int, now time.Time) error {
 	var t Transaction
 	t.add(Args{"id": id[:]}, lockCheckout)
