@@ -40,8 +40,8 @@ func processOf(m replication.Member) samedb.Process {
 	return samedb.Process{Start: m.Start, Name: m.Name, LinkAddr: m.LinkAddr}
 }
 
-// subject returns the process that n announces, and whether it needs admission. Nodes of older releases and nodes with
-// local stores do not.
+// subject returns the process that n announces, and whether it needs admission. Nodes with local stores do not, and
+// neither do some that are too old to link with.
 func (a *admission) subject(n *memberlist.Node) (samedb.Process, bool) {
 	other, roles, err := decodeMetadataWithRoles(n.Name, n.Address(), n.Meta)
 	self := a.node.o.Member

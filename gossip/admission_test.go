@@ -63,7 +63,7 @@ func withTwoDatabases(t *testing.T, test func(*testing.T, twoDatabases)) {
 	})
 }
 
-// options configures the node at 10.0.0.host. Without a database, it behaves like a node of an older release.
+// options configures the node at 10.0.0.host. Without a database, it has a local store.
 func (w twoDatabases) options(host int, db *fakeDatabase, state replication.MemberState, seeds ...int) Options {
 	o := Options{Network: w.network.host(fmt.Sprint("10.0.0.", host)), Member: replication.Member{State: state}}
 	for _, seed := range seeds {

@@ -165,10 +165,9 @@ type hello struct {
 }
 
 const (
-	maxHello       = 1 << 10 // bytes
-	helloFields    = 9       // later versions may append fields
-	minHelloFields = 8       // the format before the bridge flag was added
-	maxLabel       = 64      // bytes
+	maxHello    = 1 << 10 // bytes
+	helloFields = 9       // later versions may append fields
+	maxLabel    = 64      // bytes
 )
 
 // Reasons for rejecting a hello.
@@ -196,7 +195,7 @@ func appendHello(b []byte, h hello) []byte {
 func decodeHello(b []byte) (hello, error) {
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
-	if fields < minHelloFields {
+	if fields < helloFields {
 		r.Failf("hello has only %d fields", fields)
 	}
 	h := hello{Member: replication.Member{MinWire: r.Uint(), MaxWire: r.Uint()}}
@@ -206,9 +205,7 @@ func decodeHello(b []byte) (hello, error) {
 	h.Region = r.Text(maxPlace)
 	h.Zone = r.Text(maxPlace)
 	h.LinkAddr = r.Text(maxLinkAddr)
-	if fields >= helloFields {
-		h.Bridge = r.Bool()
-	}
+	h.Bridge = r.Bool()
 	if r.Err() != nil {
 		return hello{}, r.Err()
 	}

@@ -21,11 +21,8 @@ const (
 	maxWANAddr          = 18 // binary IP address without a zone, and port
 )
 
-// The number of metadata fields. Later versions may append more.
-const (
-	metadataFields    = 11
-	minMetadataFields = 8 // the format before key fingerprints, roles and the WAN address were added
-)
+// metadataFields is the number of metadata fields. Later versions may append more.
+const metadataFields = 11
 
 // The bits of the roles field.
 const (
@@ -83,7 +80,7 @@ func decodeMetadataWithRoles(name, gossipAddr string, b []byte) (_ replication.M
 	}
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
-	if fields < minMetadataFields {
+	if fields < metadataFields {
 		r.Failf("metadata has only %d fields", fields)
 	}
 	m := replication.Member{
@@ -97,15 +94,11 @@ func decodeMetadataWithRoles(name, gossipAddr string, b []byte) (_ replication.M
 		APIAddr:    r.Text(maxAPIAddr),
 		MinWire:    r.Uint(),
 		MaxWire:    r.Uint(),
+		Keys:       readFingerprints(&r),
 	}
-	if fields > minMetadataFields {
-		m.Keys = readFingerprints(&r)
-	}
-	if fields >= metadataFields {
-		roles = r.Uint() // later versions may set more bits
-		m.Bridge = roles&roleBridge != 0
-		m.WANAddr = readAddr(&r, maxWANAddr)
-	}
+	roles = r.Uint() // later versions may set more bits
+	m.Bridge = roles&roleBridge != 0
+	m.WANAddr = readAddr(&r, maxWANAddr)
 	if r.Err() != nil {
 		return replication.Member{}, 0, r.Err()
 	}

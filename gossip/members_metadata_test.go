@@ -63,24 +63,6 @@ func TestMetadataOfLaterVersions(t *testing.T) {
 	}
 }
 
-// Metadata from versions without roles, or without key fingerprints either, is still accepted.
-func TestMetadataOfEarlierVersions(t *testing.T) {
-	m := testMember()
-	m.WANAddr, m.Bridge = "", false
-	b := encodeMetadata(m)
-	b = b[:len(b)-3] // drop the roles and the empty WAN address
-	b[0] -= 2
-	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
-		t.Errorf("without roles: %v\n%+v", err, got)
-	}
-	m.Keys = nil
-	b = encodeMetadata(m)
-	b = b[:len(b)-5] // also drop the empty fingerprint list
-	b[0] -= 3
-	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
-		t.Errorf("without keys: %v\n%+v", err, got)
-	}
-}
 
 func TestMetadataRejectsBadFingerprints(t *testing.T) {
 	m := testMember()
@@ -158,11 +140,6 @@ func TestHello(t *testing.T) {
 	b[0]++
 	if got, err := decodeHello(pack.AppendUint(b, 7)); err != nil || !reflect.DeepEqual(got, h) {
 		t.Errorf("later version: %v\n%+v", err, got)
-	}
-	b[0] -= 2
-	h.Bridge = false
-	if got, err := decodeHello(b[:len(b)-1]); err != nil || !reflect.DeepEqual(got, h) {
-		t.Errorf("earlier version: %v\n%+v", err, got)
 	}
 }
 

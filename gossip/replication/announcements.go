@@ -12,9 +12,6 @@ import (
 // whole region to remote regions, merging identical ones. The receiving region distributes and stores them like all
 // other information about a remote region.
 
-// wireAnnouncements is the first wire version whose adverts carry a bulletin.
-const wireAnnouncements = 3
-
 // Limits on the announcements of one process.
 const (
 	maxTopics    = 8
@@ -63,8 +60,7 @@ func (c *Core) Announce(topic, value string) error {
 // those of each remote region. The last values of a lost peer or region are included for as long as it counts for
 // [Core.Wire].
 //
-// complete reports whether every member and every region has sent its announcements. Nodes with a wire version before 3
-// never send any, so complete is false while there is one.
+// complete reports whether every member and every region has sent its announcements.
 func (c *Core) Announcements(topic string) (others []Announcement, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,7 +92,7 @@ func (c *Core) EachAnnouncement(topic string, yield func(peer Member, linked boo
 func (c *Core) AwaitsAnnouncements() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.wire >= wireAnnouncements && !p.bulletin.known })
+	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && !p.bulletin.known })
 }
 
 // Announced reports whether all linked peers have received this process's announcements. It may stay false under load.

@@ -61,7 +61,7 @@ func BenchmarkForward(b *testing.B) {
 	for _, nodes := range []int{3, 12, 48} {
 		b.Run(strconv.Itoa(nodes), func(b *testing.B) {
 			c := benchCore(b, 1, nodes-1)
-			heartbeat := appendHeader(nil, &header{wire: MaxWire, clock: uint64(time.Now().UnixMilli())})
+			heartbeat := appendHeader(nil, &header{clock: uint64(time.Now().UnixMilli())})
 			for peer := 2; peer <= nodes; peer++ {
 				if err := c.Receive(uint64(peer), heartbeat); err != nil {
 					b.Fatal(err)

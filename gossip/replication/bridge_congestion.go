@@ -88,7 +88,7 @@ func (c *Core) noteCongestionLocked(via *peer, region uint64) {
 }
 
 func (c *Core) sendCongestionLocked(p *peer, region uint64) {
-	if p.up && p.wire >= 2 {
+	if p.up {
 		it := item{kind: kindCongestion, n: region}
 		c.offerLocked(p, entry{encoded: it.encode()}, time.Time{})
 	}

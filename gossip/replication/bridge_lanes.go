@@ -37,11 +37,7 @@ type lanes struct {
 	states map[[16]byte]int // number of queued entries with state set, per cart
 
 	holdsCheckedAt time.Time // when dropLateHolds last searched laneChanges
-
-	// interleaves is set if the peer accepts parts of smaller items too, and reassembles one item per lane at a time.
-	// With wire version 1, only items larger than maxPiece may be split, and only one at a time across all lanes.
-	interleaves bool
-	repairSeq   uint64 // number of the last frame that carried data from laneRepair
+	repairSeq      uint64    // number of the last frame that carried data from laneRepair
 }
 
 // queued is an entry that waits in a lane.
@@ -63,9 +59,6 @@ func (l *lanes) len() (n int) {
 // pushEnvelope appends e, the encoding of x, to the lane of x.
 func (o *outbox) pushEnvelope(x *envelope, e entry) {
 	in := x.lane()
-	if !o.lanes.interleaves && len(e.encoded) > maxPiece {
-		in = laneRepair
-	}
 	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners(), hold: x.asksToHold()})
 	// This delta overtakes a queued state of its cart, and may depend on that state. Queue a second copy behind the
 	// state; otherwise the receiver would never catch up with a busy cart. A request to hold a change has the whole cart.
@@ -133,9 +126,7 @@ func (o *outbox) promote() bool {
 	q := l.queues[from].at(0)
 	e, size := q.entry, len(q.encoded)
 	piece := o.frameSize()
-	mustSplit := q.taken > 0 || size > maxPiece
-	shouldSplit := l.interleaves && size > piece
-	if mustSplit || shouldSplit {
+	if q.taken > 0 || size > piece {
 		size = min(piece, size-q.taken)
 		part := item{kind: kindPart, id: [16]byte{byte(from)}, n: uint64(len(q.encoded)), m: uint64(q.taken), body: q.encoded[q.taken:][:size]}
 		e.encoded = part.encode()

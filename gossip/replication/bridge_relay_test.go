@@ -878,7 +878,7 @@ func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 	c.Mark(cartID(1), []byte("mark"))
 	frame, _ := c.Next(2, nil)
 	r := newReader(frame)
-	r.header(&header{wire: MaxWire})
+	r.header(&header{})
 	var first item
 	r.item(&first)
 	if r.Err() != nil || first.kind != kindAdvert || len(r.Rest()) > 0 {

@@ -11,7 +11,8 @@ import (
 // Sessions then cover only unsaved changes; see repair_unsaved.go.
 
 const (
-	// wireChangeLog is the first wire version that has sessions for unsaved changes, and queries.
+	// wireChangeLog is the first wire version whose nodes write a change log. Saved records can have an earlier one, and so can
+	// a member that is too old to link with, but writes to the same store.
 	wireChangeLog = 4
 	// logTopic is in the bulletin of a process that has a change log, and of a region whose processes all do.
 	logTopic = "cartd change log"

@@ -15,8 +15,6 @@ import (
 // limits how often claims are sent. A non-owner's own write waits for the review, because the owners get it directly.
 
 const (
-	wireClaims = 6 // the first wire version that has kindClaim
-
 	// claimReviewEvery is also the least time for which a slot stays claimed. By then, a peer has either received the claims of
 	// the slot's new holders or lost its links with them.
 	claimReviewEvery = deadAfter
@@ -94,7 +92,7 @@ func (c *Core) setClaimLocked(claim slotSet) {
 
 func (c *Core) sendClaimLocked() {
 	for _, p := range c.peers {
-		if p.up && p.wire >= wireClaims && !p.claimSent {
+		if p.up && !p.claimSent {
 			p.claimSent = true
 			c.sendItemLocked(p, item{kind: kindClaim, body: c.claim.slots.append(nil)})
 		}
@@ -116,11 +114,8 @@ func (p *peer) setClaim(body []byte) {
 
 // trustsClaimsLocked reports whether a fetch in a slot may skip any peer.
 func (c *Core) trustsClaimsLocked(slot int) bool {
-	return !c.logUnreadable && !slices.ContainsFunc(c.peers, func(p *peer) bool {
-		old := p.up && p.wire < wireClaims
-		missingOwner := p.owns.has(slot) && !p.servesRequests()
-		return old || missingOwner
-	})
+	isMissingOwner := func(p *peer) bool { return p.owns.has(slot) && !p.servesRequests() }
+	return !c.logUnreadable && !slices.ContainsFunc(c.peers, isMissingOwner)
 }
 
 // mayHold reports whether a linked peer may have carts in a slot.

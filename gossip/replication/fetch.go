@@ -17,9 +17,6 @@ const (
 	searchWait      = time.Second            // for [Core.AskRegions], whose caller can use the earlier replies meanwhile
 )
 
-// wireLoad is the first wire version that has kindLoad.
-const wireLoad = 6
-
 // fetch is a request to the peers for a cart's state that is still waiting for responses.
 type fetch struct {
 	request  uint64
@@ -148,7 +145,7 @@ func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 	encoded := request.encode()
 	maySkip := reach == lookup.Holders && c.trustsClaimsLocked(f.slot)
 	for _, p := range c.peers {
-		readsStore := reach == lookup.OwnersStores && p.owns.has(f.slot) && p.wire >= wireLoad
+		readsStore := reach == lookup.OwnersStores && p.owns.has(f.slot)
 		switch {
 		case p.up && maySkip && !p.mayHold(f.slot, now):
 		case p.up && readsStore:

@@ -42,15 +42,10 @@ type header struct {
 
 	draining bool // the sender is about to stop, so its acknowledgements do not count toward a write quorum
 
-	// From wire version 2 on, these fields accompany a non-zero clock.
+	// These fields accompany a non-zero clock.
 	uptime       uint64 // the sender's uptime in ms when the link came up
 	clockStepped bool   // the sender's clock has stepped since it last agreed with another
-
-	wire uint64 // wire version of the link; not encoded in the frame
 }
-
-// hasClockInfo reports whether the encoded header includes the uptime and clockStepped fields.
-func (h *header) hasClockInfo() bool { return h.clock != 0 && h.wire >= 2 }
 
 // rejection identifies an item that the receiver did not hold, by its frame number and its index in that frame. A
 // header lists rejections in ascending order, for frames up to its ack whose acknowledgement is not yet confirmed.
@@ -80,14 +75,14 @@ func appendHeader(b []byte, h *header) []byte {
 		b = pack.AppendBool(b, r.needsState)
 	}
 	b = pack.AppendBool(b, h.draining)
-	if h.hasClockInfo() {
+	if h.clock != 0 {
 		b = pack.AppendUint(b, h.uptime)
 		b = pack.AppendBool(b, h.clockStepped)
 	}
 	return b
 }
 
-// header decodes a frame header into h, reusing the memory of h.rejections. The caller must set h.wire first.
+// header decodes a frame header into h, reusing the memory of h.rejections.
 func (r *reader) header(h *header) {
 	h.seq = r.Uint()
 	h.ack = r.Uint()
@@ -115,7 +110,7 @@ func (r *reader) header(h *header) {
 	}
 	h.draining = r.Bool()
 	h.uptime, h.clockStepped = 0, false
-	if h.hasClockInfo() {
+	if h.clock != 0 {
 		h.uptime = r.Uint()
 		h.clockStepped = r.Bool()
 	}

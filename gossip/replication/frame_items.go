@@ -31,14 +31,14 @@ const (
 	kindAdvert     // describes a region; m, body: see advert.item
 	kindEnvelope   // wraps an item for a remote region; id, n, m, body: see envelope.wrap
 	kindReceipt    // only in envelopes; n: receipt number; m: 1 if the sender holds the payload, else 0
-	kindCongestion // n: hash of the region whose link is congested; from wire version 2 on
+	kindCongestion // n: hash of the region whose link is congested
 
-	// Messages that need the change log, from wire version 4 on.
+	// Messages that need the change log.
 	kindUnsavedRoot // like kindRoot, for a session that covers only unsaved changes; see repair_unsaved.go
 	kindQuery       // only in envelopes; n: request number, with probeFlag in a probe; body: the request; see region_query.go
 	kindAnswer      // response to a query; n: request number; body: the response, if m is 1
 
-	// Messages from wire version 6 on.
+	// More messages about fetches.
 	kindLoad  // like kindFetch, from a peer that cannot read the shared database
 	kindClaim // body: the slots in which the sender may have carts; see claims.go
 

@@ -20,7 +20,6 @@ import (
 // decodeFrame decodes the header and items of a frame.
 func decodeFrame(b []byte) (h header, items []item, err error) {
 	r := newReader(b)
-	h.wire = MaxWire
 	r.header(&h)
 	for r.Err() == nil && len(r.Rest()) > 0 {
 		var it item
@@ -95,7 +94,7 @@ func testFrame() (header, []item) {
 	return header{
 		seq: 1 << 20, ack: 7, acked: 1 << 33, clock: 1_700_000_000_000, echo: 5,
 		rejections: []rejection{{seq: 6, index: 0, needsState: true}, {seq: 6, index: maxItems - 1}, {seq: 7, index: 3}},
-		draining:   true, wire: MaxWire, uptime: 1 << 40, clockStepped: true,
+		draining:   true, uptime: 1 << 40, clockStepped: true,
 	}, oneOfEach()
 }
 

@@ -209,9 +209,7 @@ func (c *Core) Up(m Member, wire uint64) error {
 	p.heard, p.exchanged, p.heartbeatAt = now, now, now
 	p.unechoed = time.Time{}
 	p.clock, p.echo = 0, 0
-	if p.remoteBridge {
-		p.out.lanes.interleaves = wire >= 2
-	} else {
+	if !p.remoteBridge {
 		if !p.everLinked {
 			p.everLinked, p.needsSync = true, true
 		}
@@ -341,7 +339,7 @@ type Member struct {
 
 	MinWire, MaxWire uint64 // range of supported wire versions
 
-	Keys []Fingerprint // fingerprints of the cluster keys, active key first; empty if the process does not publish them
+	Keys []Fingerprint // fingerprints of the cluster keys, active key first; empty in a member reported by a link
 
 	WANAddr string // host:port of the WAN memberlist; empty if there is none, and in members reported by the WAN pool
 	Bridge  bool   // the process is a bridge; set only in members reported by the WAN pool or by a link

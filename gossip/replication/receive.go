@@ -104,7 +104,6 @@ func (c *Core) Receiving(start uint64) {
 func (c *Core) handleHeaderLocked(p *peer, r *reader, size int) (fresh bool, err error) {
 	h := &p.recv.header
 	p.recv.held = p.recv.held[:0]
-	h.wire = p.wire
 	r.header(h)
 	if r.Err() == nil && h.ack > p.out.seq {
 		r.Failf("frame %d is acknowledged, after %d were sent", h.ack, p.out.seq)
@@ -152,8 +151,7 @@ func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 	if h.clock != 0 {
 		p.echo = h.clock
 		p.wallClock = clockReading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
-		// In a tie, a node with wire version 1 considers its own clock the wrong one, so treat that clock as stepped.
-		p.clockStepped = h.clockStepped || p.wire < 2
+		p.clockStepped = h.clockStepped
 		p.uptimeLead = int64(min(h.uptime, maxUptime)) - p.uptime
 		if !p.remoteBridge {
 			c.clockRange.include(p.wallClock)

@@ -10,7 +10,7 @@ import (
 // receiveItems passes b the next frame of its link with a, which consists of the given encoded items.
 func receiveItems(a, b *testNode, items ...[]byte) error {
 	p := b.peerLocked(a.start)
-	frame := appendHeader(nil, &header{wire: p.wire, seq: p.in.received + 1})
+	frame := appendHeader(nil, &header{seq: p.in.received + 1})
 	return b.Receive(a.start, append(frame, slices.Concat(items...)...))
 }
 

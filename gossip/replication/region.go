@@ -15,12 +15,11 @@ const (
 
 // region holds this node's state for a remote region.
 type region struct {
-	name       string
-	hash       uint64
-	routes     []route   // routes to the region, best first; empty while it is unreachable
-	via        *peer     // next hop of the selected route, or nil
-	since      time.Time // when the region last became reachable or unreachable
-	advertised bool      // this node's last advert to its peers offered a route to the region
+	name   string
+	hash   uint64
+	routes []route   // routes to the region, best first; empty while it is unreachable
+	via    *peer     // next hop of the selected route, or nil
+	since  time.Time // when the region last became reachable or unreachable
 
 	// losses counts the possible losses of data on this node's own links to the region.
 	losses    uint64

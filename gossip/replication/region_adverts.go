@@ -39,29 +39,12 @@ type advert struct {
 	// roster has no sites if the sender does not offer a route to the region.
 	roster roster
 
-	// The following three fields exist from wireRegionState on.
+	// The encoding omits the following three fields if they are zero and the bulletin is unknown.
 	state  regionState
 	behind bool   // the sender may be missing changes from the region
 	wire   uint64 // highest wire version that all the region's members support; 0 if unknown
 
-	bulletin bulletin // exists from wireAnnouncements on
-}
-
-// wireRegionState is the first wire version whose adverts carry a regionState.
-const wireRegionState = 2
-
-// forWire returns a copy of the advert without the fields that the given wire version does not support.
-func (w *advert) forWire(wire uint64) *advert {
-	known := *w
-	if wire < wireAnnouncements {
-		known.bulletin = bulletin{}
-	}
-	if wire < wireRegionState {
-		known.state = regionState{}
-		known.behind = false
-		known.wire = 0
-	}
-	return &known
+	bulletin bulletin // omitted if it is unknown
 }
 
 func (w *advert) item() item {
@@ -181,42 +164,36 @@ func (c *Core) advertiseLocked(now time.Time) {
 	c.advertiseAt = now.Add(advertiseEvery)
 	if c.bridge {
 		w := advert{region: c.o.Self.Region, roster: c.rosterLocked(), wire: c.localWireLocked(), bulletin: c.regionBulletinLocked()}
-		c.sendAdvertLocked(c.remoteBridges, &w, func(*peer) bool { return true })
+		c.sendAdvertLocked(c.remoteBridges, &w)
 	}
 	for _, r := range c.regions {
 		c.advertiseRegionLocked(r)
 	}
 	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
 	own := advert{region: c.o.Self.Region, bulletin: c.ownBulletinLocked()}
-	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
+	c.sendAdvertLocked(c.peers, &own)
 }
 
 // advertiseRegionLocked sends an advert for r to the peers in this region and to the bridges of third regions. The
 // advert offers a route only to peers, and only if this node has its own link to r.
 func (c *Core) advertiseRegionLocked(r *region) {
 	w := advert{region: r.name, losses: r.losses, state: r.regionState, behind: r.behind, wire: r.wire, bulletin: r.bulletin}
-	linked := r.link() != nil
-	if linked {
+	if r.link() != nil {
 		w.roster = r.routes[0].advert.roster
 	}
-	offersOrWithdraws := linked || r.advertised
-	c.sendAdvertLocked(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || offersOrWithdraws })
-	r.advertised = linked
+	c.sendAdvertLocked(c.peers, &w)
 	c.advertiseThirdRegionLocked(r)
 }
 
-// sendAdvertLocked sends w to each linked peer for which include returns true, encoded for that peer's wire version.
-func (c *Core) sendAdvertLocked(peers []*peer, w *advert, include func(*peer) bool) {
-	var encoded [MaxWire + 1][]byte
+// sendAdvertLocked sends w to each of the peers that is linked.
+func (c *Core) sendAdvertLocked(peers []*peer, w *advert) {
+	it := w.item()
+	encoded := it.encode()
+
 	for _, p := range peers {
-		if !p.up || !include(p) {
-			continue
+		if p.up {
+			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
 		}
-		if encoded[p.wire] == nil {
-			it := w.forWire(p.wire).item()
-			encoded[p.wire] = it.encode()
-		}
-		c.offerLocked(p, entry{encoded: encoded[p.wire]}, time.Time{})
 	}
 }
 

@@ -61,10 +61,6 @@ func (c *Core) unfilledLocked(r *region) slotSet {
 	if !r.reached {
 		return slotSet{}
 	}
-	reportsNoSlots := func(p *peer) bool { return p.up && p.wire < wireRegionState }
-	if slices.ContainsFunc(c.peers, reportsNoSlots) {
-		return c.placement.lead.without(&r.filled)
-	}
 	return allSlots.without(&r.filled)
 }
 
@@ -170,7 +166,7 @@ func (c *Core) caughtUpWithLocked(r *region) bool {
 		if now.Sub(p.left) < settleFor {
 			return true
 		}
-		mayBeBehind := now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p)
+		mayBeBehind := now.Before(r.settlesAt) || slices.Contains(r.peersBehind, p)
 		return p.up && mayBeBehind
 	}
 	return !c.unpulledLocked(r) && !slices.ContainsFunc(c.peers, unconfirmed)
@@ -206,7 +202,7 @@ type fillProgress struct {
 
 // noSession is the session number of a kindDigests item that belongs to no session. Only a session's opener sees both
 // sides' digests, so it uses such an item to send the responder the slots that are already complete there, in place of
-// the uncompared slots. Earlier releases ignore the item.
+// the uncompared slots.
 const noSession = 0
 
 // filledSlots returns the slots in which this node has every cart that the peer had.

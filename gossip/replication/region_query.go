@@ -16,7 +16,6 @@ const queryTimeout = 8 * time.Second
 const (
 	probeEvery = 500 * time.Millisecond
 	probeFlag  = 1 << 63 // set in the request number of a probe
-	wireProbes = 6       // the first wire version that has probes
 )
 
 // query is a request to a remote region that is waiting for its answer.
@@ -55,8 +54,7 @@ func (c *Core) QueryRegion(region string, request []byte, answer func(response [
 // sendProbesLocked sends a probe for each waiting query that is due for one.
 func (c *Core) sendProbesLocked(now time.Time) {
 	for _, q := range c.queries {
-		supported := q.to.region.wire >= wireProbes
-		if supported && !now.Before(q.probeAt) {
+		if !now.Before(q.probeAt) {
 			q.probeAt = now.Add(probeEvery)
 			c.sendItemLocked(q.to, item{kind: kindQuery, n: q.number | probeFlag})
 		}

@@ -72,14 +72,10 @@ func (c *Core) allForgottenLocked() []string {
 	return names
 }
 
-const (
-	// expectsRegionsTopic is in the bulletin of a process that expects remote regions and knows none yet.
-	expectsRegionsTopic = "cartd expects regions"
-	wireExpectsRegions  = 6 // the first wire version that announces it
-)
+// expectsRegionsTopic is in the bulletin of a process that expects remote regions and knows none yet.
+const expectsRegionsTopic = "cartd expects regions"
 
-// Alone reports whether no process of this region knows or expects a remote region. It is false while a peer runs an
-// earlier release, which does not say what it expects.
+// Alone reports whether no process of this region knows or expects a remote region. It is false until all peers have reported.
 func (c *Core) Alone() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,8 +83,7 @@ func (c *Core) Alone() bool {
 		return false
 	}
 	expects := func(a Announcement) bool { return a.Topic == expectsRegionsTopic }
-	allReported := c.heardAllPeersLocked() && c.localWireLocked() >= wireExpectsRegions
-	return allReported && !slices.ContainsFunc(c.peerAnnouncementsLocked(), expects)
+	return c.heardAllPeersLocked() && !slices.ContainsFunc(c.peerAnnouncementsLocked(), expects)
 }
 
 // RecallAlone sets whether this region was [Core.Alone] in an earlier process, with the settings that this one has. If so,

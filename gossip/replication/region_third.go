@@ -23,13 +23,11 @@ type thirdRegions struct {
 // a link grow with the number of regions, so each link gets it only if it has changed or may have been dropped.
 func (c *Core) advertiseThirdRegionLocked(r *region) {
 	w := advert{region: r.name, state: regionState{epoch: r.epoch, reached: r.reachable()}, wire: r.wire, bulletin: r.bulletin}
+	it := w.item()
+	encoded := it.encode()
+
 	for _, p := range c.remoteBridges {
-		if !p.up || p.wire < wireRegionState || p.info.Region == r.name {
-			continue
-		}
-		it := w.forWire(p.wire).item()
-		encoded := it.encode()
-		if bytes.Equal(encoded, p.sentAdverts[r]) {
+		if !p.up || p.info.Region == r.name || bytes.Equal(encoded, p.sentAdverts[r]) {
 			continue
 		}
 		if p.sentAdverts == nil {

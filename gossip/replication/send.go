@@ -72,7 +72,7 @@ func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) 
 	}
 	hasItems := p.out.canSend() // items that are not due yet share the frame
 
-	h := header{wire: p.wire, acked: p.out.acked(), echo: p.echo, draining: c.draining}
+	h := header{acked: p.out.acked(), echo: p.echo, draining: c.draining}
 	h.ack, h.rejections = p.in.acknowledgement()
 	if hasItems {
 		h.seq = p.out.seq + 1

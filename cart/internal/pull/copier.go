@@ -321,8 +321,7 @@ func (p progress) passed(last rules.ID) progress {
 	return p
 }
 
-// encode omits the rejected slots if there are none. Otherwise earlier releases cannot decode the value, and their full
-// pass finds the rejected carts.
+// encode omits the rejected slots if there are none.
 func (p progress) encode() []byte {
 	b := pack.AppendBytes([]byte{bookmarkVersion}, p.position)
 	b = pack.AppendBytes(pack.AppendBool(b, p.passing), p.after[:])
