@@ -63,7 +63,6 @@ func TestMetadataOfLaterVersions(t *testing.T) {
 	}
 }
 
-
 func TestMetadataRejectsBadFingerprints(t *testing.T) {
 	m := testMember()
 	m.Keys = nil

@@ -117,21 +117,9 @@ func (c *Core) Recalled() (names []string) {
 }
 
 // reviveLocked makes a recalled region known, as an unreachable one. It returns nil if no record has that name.
-//
-// Earlier releases drop the records of unknown regions once they know any region. If this is the first, the other recalled
-// regions therefore become known too, and are advertised at once.
 func (c *Core) reviveLocked(name string) *region {
 	if !slices.ContainsFunc(c.recalled, func(record RegionRecord) bool { return record.Region == name }) {
 		return nil
-	}
-	if !c.noRegionKnownYetLocked() {
-		return c.ensureRegionLocked(name)
-	}
-	for _, record := range c.recalled {
-		r := c.ensureRegionLocked(record.Region)
-		if r != nil && r.name != name {
-			c.advertiseRegionLocked(r)
-		}
 	}
 	return c.ensureRegionLocked(name)
 }
