@@ -1,8 +1,6 @@
 // Package gossip connects the nodes of a cluster. It tracks membership, keeps an authenticated link to each peer, and
 // drives a [replication.Core] with the resulting events.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // This package owns the sockets, keys, timers and goroutines. Package replication decides what to send to which peer;
 // frames and carts are opaque here.
 //

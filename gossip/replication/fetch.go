@@ -57,12 +57,6 @@ func (c *Core) FetchFromHolders(id [16]byte, callback func(payloads [][]byte, co
 	c.fetchWithRegions(id, lookup.Holders, lacking, callback)
 }
 
-// FetchStored is like [Core.Fetch], for a node that cannot read the shared database. The cart's owners read it instead.
-func (c *Core) FetchStored(id [16]byte, callback func(payloads [][]byte, complete bool)) {
-	const lacking = false
-	c.fetchWithRegions(id, lookup.OwnersStores, lacking, callback)
-}
-
 func (c *Core) fetchWithRegions(id [16]byte, reach lookup.Reach, lacking bool, callback func([][]byte, bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

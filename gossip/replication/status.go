@@ -3,8 +3,6 @@ package replication
 import (
 	"slices"
 	"time"
-
-	"cartd/internal/base/dualjson"
 )
 
 // Status is a snapshot of a Core's state, for monitoring.
@@ -254,55 +252,4 @@ type Crossings struct {
 	BytesIn  uint64 `json:"bytes_in"`
 
 	LastDropped time.Time `json:"last_dropped,omitzero"`
-}
-
-// Version 0.1.0 encoded the status types with their JSON tags, and 0.2.0 had no tags. The methods in this file
-// keep programs that were written for either release working.
-
-// MarshalJSON writes each field under both its tag and its Go name.
-func (s Status) MarshalJSON() ([]byte, error) {
-	type fields Status
-	return dualjson.Marshal(fields(s))
-}
-
-// UnmarshalJSON reads each field by its tag or its Go name.
-func (s *Status) UnmarshalJSON(data []byte) error {
-	type fields Status
-	return dualjson.Unmarshal(data, (*fields)(s))
-}
-
-// MarshalJSON writes each field under both its tag and its Go name.
-func (s PlacementStatus) MarshalJSON() ([]byte, error) {
-	type fields PlacementStatus
-	return dualjson.Marshal(fields(s))
-}
-
-// UnmarshalJSON reads each field by its tag or its Go name.
-func (s *PlacementStatus) UnmarshalJSON(data []byte) error {
-	type fields PlacementStatus
-	return dualjson.Unmarshal(data, (*fields)(s))
-}
-
-// MarshalJSON writes each field under both its tag and its Go name.
-func (s LinkStatus) MarshalJSON() ([]byte, error) {
-	type fields LinkStatus
-	return dualjson.Marshal(fields(s))
-}
-
-// UnmarshalJSON reads each field by its tag or its Go name.
-func (s *LinkStatus) UnmarshalJSON(data []byte) error {
-	type fields LinkStatus
-	return dualjson.Unmarshal(data, (*fields)(s))
-}
-
-// MarshalJSON writes each field under both its tag and its Go name.
-func (s RegionStatus) MarshalJSON() ([]byte, error) {
-	type fields RegionStatus
-	return dualjson.Marshal(fields(s))
-}
-
-// UnmarshalJSON reads each field by its tag or its Go name.
-func (s *RegionStatus) UnmarshalJSON(data []byte) error {
-	type fields RegionStatus
-	return dualjson.Unmarshal(data, (*fields)(s))
 }
