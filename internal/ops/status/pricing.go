@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"cartd/cart"
@@ -86,10 +85,6 @@ func (all *findings) pricing(doc *Document) {
 	for _, note := range p.LimitNotes { // OK, because it may be intended
 		all.add(OK, "limits", "%s", note)
 	}
-	asksForPrices := slices.ContainsFunc(p.Endpoints, func(e Endpoint) bool { return e.Name != PaymentEndpoint })
-	if asksForPrices && !p.Sample && len(doc.Outdated) > 0 {
-		all.add(OK, "shop", "nodes of an older release may open checkouts without asking the shop; finish the upgrade")
-	}
 	for _, e := range p.Endpoints {
 		all.quoteCapacity(doc, e)
 		switch {
@@ -119,7 +114,7 @@ func (all *findings) quoteCapacity(doc *Document, e Endpoint) {
 // describeLimit returns the end of a note, with the limit on display quotes.
 func (e Endpoint) describeLimit() string {
 	switch {
-	case e.Concurrency == 0: // an older release does not report it
+	case e.Concurrency == 0: // releases before 0.8.0 still link, and do not report it
 		return ""
 	case e.FixedConcurrency:
 		return fmt.Sprintf(" (limit on quotes in flight: %d, fixed by --quote-concurrency)", e.Concurrency)

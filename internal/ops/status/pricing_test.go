@@ -24,7 +24,6 @@ func TestJudgePricing(t *testing.T) {
 		"idle since":  {func(d *Document) { failing(d, time.Hour, 2*time.Minute) }, OK, ""},
 		"sample shop": {func(d *Document) { failing(d, time.Hour, 0).Sample = true }, OK, "quote request failed"},
 		"mismatch":    {func(d *Document) { d.Pricing = &Pricing{Mismatch: "why"} }, OK, "checkouts do not open: why"},
-		"old nodes":   {func(d *Document) { failing(d, time.Hour, time.Hour); d.Outdated = []string{"b"} }, OK, "nodes of an older release"},
 		"overdue":     {func(d *Document) { d.Checkout = &Checkout{Payments: Payments{Overdue: 2}} }, OK, "attempts still pending after their checkout expired: 2"},
 	} {
 		doc := healthy()

@@ -22,8 +22,8 @@ type variant struct {
 }
 
 // compareSettings returns a finding for each value of a setting that differs from the most common one. They are OK, because
-// a rolling restart that changes a setting waits for that level after each node. Nodes that do not report a setting, such as
-// those of older releases, are left out.
+// a rolling restart that changes a setting waits for that level after each node. Nodes that do not report a setting, because
+// their release lacks it, are left out.
 func compareSettings(up []Reading) (all findings) {
 	for _, variants := range variantsOf(up) {
 		usual := slices.MaxFunc(variants, func(a, b variant) int { return cmp.Compare(len(a.nodes), len(b.nodes)) })

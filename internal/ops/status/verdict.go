@@ -235,11 +235,8 @@ func (all *findings) store(doc *Document) {
 
 // trimUnavailable removes everything up to and including the generic store.ErrUnavailable text from a store's error message.
 func trimUnavailable(message string) string {
-	const releasedText = "cart: the store has no room" // sent by nodes of older releases
-	for _, text := range []string{store.ErrUnavailable.Error(), releasedText} {
-		if _, detail, found := strings.Cut(message, text+": "); found {
-			return detail
-		}
+	if _, detail, found := strings.Cut(message, store.ErrUnavailable.Error()+": "); found {
+		return detail
 	}
 	return message
 }

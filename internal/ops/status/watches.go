@@ -33,7 +33,7 @@ type Watches struct {
 
 // UnacceptedSince returns when the oldest refund that the provider has not accepted became due, or zero if there is none.
 func (w Watches) UnacceptedSince() time.Time {
-	if w.Processing == 0 { // release 0.6.0 reports only this time
+	if w.Processing == 0 { // release 0.6.0 still links, and reports only this time
 		return w.OldestOwed
 	}
 	return w.OldestUnaccepted
