@@ -68,7 +68,7 @@ func BenchmarkForward(b *testing.B) {
 				}
 			}
 			for n := 0; b.Loop(); n++ {
-				c.Forward(cartID(n), false, func(Member) bool { return true })
+				c.Forward(cartID(n), func(Member) bool { return true })
 			}
 		})
 	}

@@ -97,7 +97,7 @@ func TestOwnerWithoutDatabaseIsTriedLast(t *testing.T) {
 	s.run(time.Second)
 
 	var tried []string
-	s.nonOwner(id).Forward(id, false, func(owner Member) bool {
+	s.nonOwner(id).Forward(id, func(owner Member) bool {
 		tried = append(tried, owner.Name)
 		return false
 	})

@@ -21,12 +21,11 @@ type forwards struct {
 // A node with a skewed clock creates no events and might treat live carts as expired. It is therefore never passed to
 // try, and it forwards requests even for carts that it owns.
 //
-// The parameter forwarded is deprecated. Pass false, and serve a request that was already forwarded without calling
-// Forward. If it is true, Forward always returns true.
-func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answered bool)) (here bool) {
+// The caller must serve a request that was already forwarded without calling Forward.
+func (c *Core) Forward(id [16]byte, try func(owner Member) (answered bool)) (here bool) {
 	slot := slots.Of(id)
 	owners, own := c.forwardTargets(make([]Member, 0, maxTries), slot)
-	if own || forwarded {
+	if own {
 		return true
 	}
 	unanswered := 0

@@ -17,23 +17,21 @@ func TestForward(t *testing.T) {
 	for _, i := range s.owners(id) {
 		owners = append(owners, s.nodes[i].name)
 	}
-	forward := func(a *testNode, forwarded bool, answers ...string) (here bool, tried []string) {
-		here = a.Forward(id, forwarded, func(owner Member) bool {
+	forward := func(a *testNode, answers ...string) (here bool, tried []string) {
+		here = a.Forward(id, func(owner Member) bool {
 			tried = append(tried, owner.Name)
 			return slices.Contains(answers, owner.Name)
 		})
 		return here, tried
 	}
-	here, tried := forward(s.nodes[s.owners(id)[1]], false)
+	here, tried := forward(s.nodes[s.owners(id)[1]])
 	expect(t, "at an owner", []any{here, tried}, []any{true, []string(nil)})
-	here, tried = forward(a, true)
-	expect(t, "already forwarded", []any{here, tried}, []any{true, []string(nil)})
-	here, tried = forward(a, false, owners...)
+	here, tried = forward(a, owners...)
 	expect(t, "all owners respond", []any{here, tried}, []any{false, owners[:1]})
-	here, tried = forward(a, false, owners[1])
+	here, tried = forward(a, owners[1])
 	expect(t, "the first owner does not respond", []any{here, tried}, []any{false, owners[:2]})
 	expect(t, "held", a.Status().Placement.Held, 0)
-	here, tried = forward(a, false)
+	here, tried = forward(a)
 	expect(t, "no owner responds", []any{here, tried}, []any{true, owners[:3]})
 
 	st := a.Status().Placement
@@ -42,7 +40,7 @@ func TestForward(t *testing.T) {
 
 	s.setState(s.nodes[s.owners(id)[0]], Draining) // a draining node owns no slots
 	s.settle()
-	_, tried = forward(a, false, owners...)
+	_, tried = forward(a, owners...)
 	expect(t, "the first owner drains", tried, owners[1:2])
 }
 
@@ -53,7 +51,7 @@ func TestForwardWithSkewedClocks(t *testing.T) {
 	id := cartID(1)
 	first, second := s.nodes[s.owners(id)[0]], s.nodes[s.owners(id)[1]]
 	asks := func(a *testNode, answer bool) (here bool, tried []string) {
-		here = a.Forward(id, false, func(owner Member) bool {
+		here = a.Forward(id, func(owner Member) bool {
 			tried = append(tried, owner.Name)
 			return answer
 		})
@@ -165,7 +163,7 @@ func TestForwardSkipsJoiningOwners(t *testing.T) {
 		return next
 	}
 	asked := func() (names []string) {
-		a.Forward(id, false, func(owner Member) bool {
+		a.Forward(id, func(owner Member) bool {
 			names = append(names, owner.Name)
 			return false
 		})

@@ -196,7 +196,7 @@ func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 	s.down(a, second, "cut")
 	expect(t, "short", a.Status().Placement.Short > 0, true)
 	tried := 0
-	expect(t, "here", a.Forward(id, false, func(Member) bool { tried++; return true }), true)
+	expect(t, "here", a.Forward(id, func(Member) bool { tried++; return true }), true)
 	expect(t, "owners that were asked", tried, 0)
 	holders := a.change(id)
 	s.settle()
@@ -233,7 +233,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		id = cartID(1)
 		owners := s.owners(id)
 		a = s.nonOwner(id)
-		expect(t, "here", a.Forward(id, false, func(Member) bool { return false }), true)
+		expect(t, "here", a.Forward(id, func(Member) bool { return false }), true)
 		a.carts.put(id, vector{15: 1})
 		return s, a, s.nodes[owners[0]], s.nodes[owners[1]], id
 	}
@@ -331,7 +331,7 @@ func TestChangeDuringSessionIsNotCountedAsHandedOver(t *testing.T) {
 	id := cartID(1)
 	late := successor(id)
 	a, owner := s.nonOwner(id), s.nodes[s.owners(id)[0]]
-	a.Forward(id, false, func(Member) bool { return false })
+	a.Forward(id, func(Member) bool { return false })
 	a.carts.put(id, vector{15: 1})
 	came := false
 	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
@@ -370,7 +370,7 @@ func TestHandoverDoesNotPull(t *testing.T) {
 			}
 		}
 	}
-	a.Forward(ids[0], false, func(Member) bool { return false })
+	a.Forward(ids[0], func(Member) bool { return false })
 	for n, id := range ids {
 		switch n % 30 {
 		case 0: // no owner has this cart
@@ -421,7 +421,7 @@ func TestHandoverOfSlotLargerThanListing(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(maxListing + 1000)
 	a := s.nonOwner(ids[0])
-	a.Forward(ids[0], false, func(Member) bool { return false })
+	a.Forward(ids[0], func(Member) bool { return false })
 	for _, id := range ids {
 		a.carts.put(id, vector{15: 1})
 	}
@@ -498,7 +498,7 @@ func TestKeepIsCalledAfterPlacementSettles(t *testing.T) {
 	id := cartID(1)
 	a := s.nonOwner(id)
 	n := a.carts.keeps
-	a.Forward(id, false, func(Member) bool { return false })
+	a.Forward(id, func(Member) bool { return false })
 	s.settle()
 	expect(t, "Keep calls after a handover begins", a.carts.keeps, n+1)
 	expect(t, "held", a.carts.held.has(slots.Of(id)), true)
@@ -611,12 +611,10 @@ func (f *faultyRegion) heal() {
 func (f *faultyRegion) write() {
 	a, id := f.any("at"), cartID(rapid.IntRange(0, 19).Draw(f.r, "cart"))
 	owner := a
-	if !a.Forward(id, false, func(m Member) bool {
+	a.Forward(id, func(m Member) bool {
 		owner = f.node(m.Start)
 		return a.linkedLocked(m.Start) != nil
-	}) {
-		owner.Forward(id, true, nil)
-	}
+	})
 	// Simulate loading the cart by joining the copies of all live nodes, since there is no database.
 	v := owner.carts.carts[id]
 	for _, b := range f.live() {

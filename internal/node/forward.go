@@ -121,7 +121,7 @@ func peerProtocols() *http.Protocols {
 // responds. It returns true if this node has to serve the request itself.
 func (f *forwarder) Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
 	f.steps.wait()
-	return f.core.Forward(id, false, func(m replication.Member) bool {
+	return f.core.Forward(id, func(m replication.Member) bool {
 		to := owner{f.tunnels, &f.peers, m.Start, m.MaxWire}
 		switch {
 		case stream:

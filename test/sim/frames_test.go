@@ -126,7 +126,7 @@ func (l *steadyLoad) anyCart() rules.ID { return l.created[l.rand.IntN(len(l.cre
 // route returns the node that serves a request which arrives at a random one.
 func (l *steadyLoad) route(id rules.ID) *node {
 	n := l.anyNode()
-	n.core.Forward(id, false, func(owner replication.Member) bool {
+	n.core.Forward(id, func(owner replication.Member) bool {
 		n = l.processAt(owner.LinkAddr)
 		l.frames += 2
 		return true

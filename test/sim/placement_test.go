@@ -134,7 +134,7 @@ func (c *checker) leftOver() string {
 func (c *checker) misrouted() (reason string) {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
-			n.core.Forward(s.id, false, func(owner replication.Member) bool {
+			n.core.Forward(s.id, func(owner replication.Member) bool {
 				if p := c.world.processAt(owner.LinkAddr); p == nil || p != n.firstActiveOwner(s.id) {
 					reason = fmt.Sprintf("%s wrongly considers %s the first owner of %s", n.name(), owner.Name, s.label)
 				}
