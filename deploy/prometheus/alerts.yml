@@ -92,7 +92,7 @@ groups:
           description: "/readyz has returned 503 for 2 minutes. Its response lists the failing checks."
           runbook_url: docs/operations.md#a-node-does-not-become-ready
 
-      # A node that stops cleanly is not lost. Earlier releases lack cartd_members_lost, so they report every departure.
+      # A node that stops cleanly is not lost.
       - alert: CartdNodeLost
         expr: cartd_members < max_over_time(cartd_members[1h]) unless cartd_members_lost == 0
         for: 2m
@@ -450,8 +450,7 @@ groups:
           runbook_url: docs/operations.md#nodes-differ-in-their-endpoints
 
       - alert: CartdPaymentsOverdue
-        # The part after "or" applies only while all nodes run 0.6.0, here and in the next rule.
-        expr: max((cartd_payment_attempts_overdue - cartd_payment_attempts_slow) or on (job, namespace) cartd_payment_attempts_overdue) > 0
+        expr: max(cartd_payment_attempts_overdue - cartd_payment_attempts_slow) > 0
         for: 15m
         labels:
           severity: warning
@@ -461,7 +460,7 @@ groups:
           runbook_url: docs/operations.md#a-payment-stays-pending
 
       - alert: CartdRefundFailing
-        expr: max(cartd_payment_refunds_oldest_unaccepted_seconds or on (job, namespace) cartd_payment_refunds_oldest_owed_seconds) > 900
+        expr: max(cartd_payment_refunds_oldest_unaccepted_seconds) > 900
         for: 1m
         labels:
           severity: warning

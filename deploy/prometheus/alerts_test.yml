@@ -88,13 +88,6 @@ tests:
       - {eval_time: 23m, alertname: CartdNodeLost, exp_alerts: *lost}
       - {eval_time: 31m, alertname: CartdNodeLost, exp_alerts: []}
 
-  - name: a node of an earlier release, without cartd_members_lost, loses a peer
-    interval: 15s
-    input_series:
-      - {series: 'cartd_members{instance="a"}', values: '3x20 2x40'}
-    alert_rule_test:
-      - {eval_time: 8m, alertname: CartdNodeLost, exp_alerts: *lost}
-
   - name: gossip arrives with the wrong key
     interval: 15s
     input_series:
@@ -273,8 +266,8 @@ tests:
   - name: a refund that stays owed fires once for all nodes, but one that is made after a few tries does not
     interval: 1m
     input_series:
-      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="a"}', values: '0+60x10 0x8 0+60x20 0x5'}
-      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="b"}', values: '0+60x10 0x8 0+60x20 0x5'}
+      - {series: 'cartd_payment_refunds_oldest_unaccepted_seconds{instance="a"}', values: '0+60x10 0x8 0+60x20 0x5'}
+      - {series: 'cartd_payment_refunds_oldest_unaccepted_seconds{instance="b"}', values: '0+60x10 0x8 0+60x20 0x5'}
     alert_rule_test:
       - {eval_time: 10m, alertname: CartdRefundFailing, exp_alerts: []}
       - eval_time: 40m
@@ -287,10 +280,9 @@ tests:
               runbook_url: docs/operations.md#a-refund-fails
       - {eval_time: 42m, alertname: CartdRefundFailing, exp_alerts: []}
 
-  - name: a refund that the provider has accepted does not fire, even beside a node of 0.6.0
+  - name: a refund that the provider has accepted does not fire
     interval: 1m
     input_series:
-      - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="old"}', values: '0+60x60'}
       - {series: 'cartd_payment_refunds_oldest_owed_seconds{instance="a"}', values: '0+60x60'}
       - {series: 'cartd_payment_refunds_oldest_unaccepted_seconds{instance="a"}', values: '0x29 0+60x30'}
     alert_rule_test:
@@ -304,12 +296,11 @@ tests:
               description: "A shopper's payment bought nothing, and has not been refunded for 20m 0s."
               runbook_url: docs/operations.md#a-refund-fails
 
-  - name: debits in progress are not overdue, unless only nodes of 0.6.0 are left
+  - name: debits in progress are not overdue
     interval: 1m
     input_series:
-      - {series: 'cartd_payment_attempts_overdue{instance="old"}', values: '2x29 3x60'}
-      - {series: 'cartd_payment_attempts_overdue{instance="a"}', values: '2x29 3x29 stale'}
-      - {series: 'cartd_payment_attempts_slow{instance="a"}', values: '2x59 stale'}
+      - {series: 'cartd_payment_attempts_overdue{instance="a"}', values: '2x29 3x29'}
+      - {series: 'cartd_payment_attempts_slow{instance="a"}', values: '2x59'}
     alert_rule_test:
       - {eval_time: 29m, alertname: CartdPaymentsOverdue, exp_alerts: []}
       - eval_time: 50m
@@ -319,14 +310,6 @@ tests:
             exp_annotations:
               summary: "Payment attempts are still pending after their checkouts expired"
               description: "1 attempts block other checkouts of their carts. Shoppers may have paid without getting an order."
-              runbook_url: docs/operations.md#a-payment-stays-pending
-      - eval_time: 80m
-        alertname: CartdPaymentsOverdue
-        exp_alerts:
-          - exp_labels: {severity: warning}
-            exp_annotations:
-              summary: "Payment attempts are still pending after their checkouts expired"
-              description: "3 attempts block other checkouts of their carts. Shoppers may have paid without getting an order."
               runbook_url: docs/operations.md#a-payment-stays-pending
 
   - name: withheld refunds fire once for all nodes, and a further one is a new alert

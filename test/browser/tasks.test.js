@@ -87,13 +87,13 @@ inBrowser('the first page shows undelivered orders and open refunds', desktop, a
 });
 
 inBrowser('the first page says if it cannot list the tasks', desktop, async (page) => {
-  let status = 500;
-  await page.route('**/v1/tasks?*', (route) => route.fulfill({ status, json: {} }));
+  await page.route('**/v1/tasks?*', (route) => route.fulfill({ status: 500, json: {} }));
   await signIn(page);
   await expectText(page.getByRole('alert'), /Cannot check for undelivered orders/);
-  status = 404;
+
+  await page.unroute('**/v1/tasks?*');
   await click(page, 'Try again');
-  await page.getByText('this node is not upgraded yet').waitFor();
+  await page.getByRole('alert').waitFor({ state: 'detached' });
 });
 
 inBrowser('a debit in progress is not stuck', desktop, async (page) => {

@@ -2,7 +2,7 @@
 // The orders and refunds that need attention. There is no all-clear, because cartd cannot know that the shop has stored an order.
 import { html } from '../vendor/html.js';
 import { counted } from '../lib/format.js';
-import { hasStatus, request } from './api.js';
+import { request } from './api.js';
 import { useLoad } from './loading.js';
 import { PagedTable } from './paged-table.js';
 import { link, text, time } from './parts.js';
@@ -44,19 +44,17 @@ const groups = [
 /** A larger group starts collapsed, so that it does not push the others off the screen. */
 const maxExpanded = 5;
 
-/** @returns {Promise<Schemas['TaskList'] | null>} null from a node of release 0.6.0 */
+/** @returns {Promise<Schemas['TaskList']>} */
 async function loadCounts(/** @type {AbortSignal} */ signal) {
   try {
     return await request('GET', '/v1/tasks', { signal, query: { limit: '1' } });
   } catch (error) {
-    if (hasStatus(error, 404)) return null;
     throw new Error(`Cannot check for undelivered orders and open refunds. ${/** @type {Error} */ (error).message}`, { cause: error });
   }
 }
 
 export function Tasks() {
   const { value, error, placeholder } = useLoad(loadCounts);
-  if (value === null) return html`<p class="callout">Undelivered orders and open refunds are not shown, because this node is not upgraded yet.</p>`;
   if (!value) return error && placeholder;
 
   const { counts } = value;
