@@ -125,7 +125,7 @@ func TestWaitingQuoteIsSentWhenThePauseEnds(t *testing.T) {
 		r := crowd{workers: 1, cost: costing(10 * ms)}.start(t)
 		display := r.clients[0].display
 		display.mu.Lock()
-		display.pauseLocked(time.Now())
+		display.pauseLocked(display.usual, time.Now())
 		display.mu.Unlock()
 
 		synctest.Sleep(maxPause - 100*ms)

@@ -1,6 +1,9 @@
 package adaptive
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 const (
 	// maxTolerance is the queue delay that the limit allows. A short queue keeps the server's workers busy.
@@ -56,6 +59,17 @@ type Limit struct {
 // New returns a limit of o.Max.
 func New(o Options) *Limit {
 	return &Limit{opts: o, baselines: make(baselines)}
+}
+
+// Clone returns a copy that adapts independently.
+func (l *Limit) Clone() *Limit {
+	c := *l
+	c.baselines = maps.Clone(l.baselines)
+	c.window = l.window.clone()
+	if t := l.trial; t != nil {
+		c.trial = &trial{first: t.first, before: t.before.clone(), after: t.after.clone()}
+	}
+	return &c
 }
 
 // Value returns the limit, and whether the server's queue has lowered it.

@@ -1,6 +1,7 @@
 package adaptive
 
 import (
+	"maps"
 	"math"
 	"time"
 )
@@ -38,6 +39,12 @@ type durations struct {
 func (d durations) mean() time.Duration { return d.sum / time.Duration(d.count) }
 
 func newWindow(now time.Time) window { return window{began: now, kinds: make(map[string]durations)} }
+
+func (w *window) clone() window {
+	c := *w
+	c.kinds = maps.Clone(w.kinds)
+	return c
+}
 
 func (w *window) add(now time.Time, s Sample, timedOut bool) {
 	w.samples++
