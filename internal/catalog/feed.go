@@ -25,14 +25,17 @@ func (r *reader) readFeed(text io.Reader) error {
 	if !r.useLayout(layoutOf(elements, &r.Options), nil) {
 		return nil
 	}
-	d := xml.NewDecoder(text)
-	d.Entity, d.CharsetReader = xml.HTMLEntity, decoded
+
+	d := newFeedDecoder(text)
 	err := r.readItems(d)
 	switch {
 	case errors.As(err, new(*fs.PathError)):
 		return err
+	case errors.Is(err, errFeedTooDeep), errors.Is(err, errFeedElementTooLarge):
+		r.line = d.line()
+		r.fault(none, "%v; check the export, or use CSV", err)
 	case err != nil:
-		r.line, _ = d.InputPos()
+		r.line = d.line()
 		r.fault(none, "the feed is malformed or cut off (%q); export or upload it again", shortened(err.Error()))
 	case r.line == 0:
 		r.fault(none, "the file is XML or HTML with no products (<item> or <entry> elements); export a Google Merchant feed or CSV")
@@ -40,12 +43,9 @@ func (r *reader) readFeed(text io.Reader) error {
 	return nil
 }
 
-// decoded is the XML decoder's CharsetReader. The text is already UTF-8; see useDeclaredEncoding.
-func decoded(_ string, text io.Reader) (io.Reader, error) { return text, nil }
-
-func (r *reader) readItems(d *xml.Decoder) error {
+func (r *reader) readItems(d *feedDecoder) error {
 	for !r.full {
-		token, err := d.Token()
+		token, err := d.token()
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
@@ -54,7 +54,7 @@ func (r *reader) readItems(d *xml.Decoder) error {
 		e, isStart := token.(xml.StartElement)
 		isItem := e.Name.Local == "item" || e.Name.Local == "entry"
 		if isStart && isItem {
-			r.line, _ = d.InputPos()
+			r.line = d.line()
 			if err := r.readItem(d, e.Name.Space); err != nil {
 				return err
 			}
@@ -67,10 +67,10 @@ func (r *reader) readItems(d *xml.Decoder) error {
 // readItem reads the direct children of a feed item as the cells of a row. It ignores nested elements, because the
 // shipping element also has a price. Google's elements override those of the same name in space, the namespace of RSS
 // or Atom.
-func (r *reader) readItem(d *xml.Decoder, space string) error {
+func (r *reader) readItem(d *feedDecoder, space string) error {
 	cells := make([][]byte, len(r.layout.all))
 	for {
-		token, err := d.Token()
+		token, err := d.token()
 		switch e := token.(type) {
 		case xml.EndElement:
 			r.setRow(cells)
@@ -79,9 +79,9 @@ func (r *reader) readItem(d *xml.Decoder, space string) error {
 			i := slices.Index(r.layout.all, e.Name.Local)
 			overridden := i >= 0 && len(cells[i]) > 0 && e.Name.Space == space
 			if i >= 0 && !overridden {
-				err = d.DecodeElement(&cells[i], &e)
+				cells[i], err = d.text()
 			} else {
-				err = d.Skip()
+				err = d.skip()
 			}
 		}
 		if err != nil {
