@@ -46,6 +46,7 @@ func TestStripe(t *testing.T) {
 	s.wantAllFollowed()
 	s.wantOrderFromWebhook()
 	s.wantWorkerReleased()
+	s.wantSilentStripeAbandoned()
 	s.wantRefund()
 	s.wantUnknownPaymentsLogged()
 	s.wantAmounts()
@@ -120,6 +121,17 @@ func (s stripeShop) wantWorkerReleased() {
 	})
 	s.awaitOrder(guest.checkout)
 	s.wantEvent(http.StatusOK, stripeWebhookSecret, completed, metadata)
+}
+
+// wantSilentStripeAbandoned needs the endpoint's response while Stripe gives none. With the library's defaults, the request times out.
+func (s stripeShop) wantSilentStripeAbandoned() {
+	reference := s.create(mugTotal, "EUR").Reference
+
+	s.stripe.whileStalled(func() {
+		if got := s.act("status", reference); got != "error" {
+			s.t.Errorf("while Stripe is silent: got the state %q, want an error", got)
+		}
+	})
 }
 
 // wantUnknownPaymentsLogged reports payments whose checkout or attempt the ledger does not have, as after a restore.
