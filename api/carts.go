@@ -65,6 +65,9 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 // EraseCart permanently erases a guest cart, or empties a customer cart.
 func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
+	if err == nil {
+		err = s.checkCartErasure(r)
+	}
 	var reached store.Reached
 	if err == nil {
 		ctx, cancel := s.deadline(r)

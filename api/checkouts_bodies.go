@@ -14,7 +14,6 @@ import (
 
 var (
 	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata", "holds", "line_item_ids"}
-	quoteFields     = []string{"line_item_ids"}
 	adjustmentTypes = []string{quote.Discount, quote.Shipping, quote.Tax, quote.Fee}
 )
 

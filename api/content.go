@@ -22,12 +22,26 @@ func newParser(r *http.Request) (*parser, error) {
 	return p, err
 }
 
+// parseOptionalBody parses r's body, if it has one, as an object with the given fields. It calls read for each one that is not
+// null.
+func (s *Server) parseOptionalBody(r *http.Request, fields []string, read func(*parser)) error {
+	p, err := newParser(r)
+	if err != nil || p.Empty() {
+		return err
+	}
+
+	p.Fields(fields, func(string) { read(p) })
+	return p.finish(nil, s.service.Limits())
+}
+
 // readBody returns the body that the bufferBody middleware has read, after checking its type, encoding and size. An
-// empty body needs no Content-Type. The foreign body of an opening or a quote counts as empty.
+// empty body needs no Content-Type. A placeholder for an optional body counts as empty, whatever its headers say.
 func readBody(r *http.Request) ([]byte, error) {
-	if hasForeignBody(r) {
+	a, _ := r.Body.(*bufferedBody)
+	if a != nil && endpointOf(r).body == optionalBody && a.isPlaceholder() {
 		return nil, nil
 	}
+
 	kind, _, err := singleHeader(r, "Content-Type")
 	if err != nil {
 		return nil, err
@@ -36,7 +50,6 @@ func readBody(r *http.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, _ := r.Body.(*bufferedBody)
 	switch {
 	case r.ContentLength == 0, a != nil && a.Len() == 0:
 		return nil, nil
@@ -51,7 +64,7 @@ func readBody(r *http.Request) ([]byte, error) {
 			header: http.Header{"Connection": {"close"}}, // avoids reading the rest of the body
 		}
 	}
-	return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), nil
+	return a.content(), nil
 }
 
 // isJSON reports whether mediaType declares UTF-8 JSON. The merge patch type is accepted only for PATCH.
@@ -69,6 +82,22 @@ type bufferedBody struct {
 	from io.LimitedReader
 }
 
+// content returns the body without a byte order mark.
+func (a *bufferedBody) content() []byte { return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")) }
+
+// isPlaceholder reports whether the body is one that HTTP libraries and generated clients send if they are given none.
+func (a *bufferedBody) isPlaceholder() bool {
+	if a.Len() > maxBody { // the rest was not read
+		return false
+	}
+
+	switch string(bytes.TrimSpace(a.content())) {
+	case "", "{}", "null", `""`:
+		return true
+	}
+	return false
+}
+
 var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 
 // bufferBody is middleware that reads the body before it calls next, so that a slow client occupies no slot of
@@ -78,18 +107,7 @@ var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 // next receives the body as a bufferedBody, unless the body is absent or its declared length is too large.
 func (s *Server) bufferBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength == 0 {
-			next.ServeHTTP(w, r)
-			return
-		}
-		kind := endpointOf(r).body
-		limit := int64(maxBody)
-		if kind == bodyOfOpening && contentEncoding(r) == "" {
-			limit = maxForeignBody
-		}
-		// readBody rejects an oversized body without reading it. A quote ignores a foreign body of any size.
-		tooLarge := r.ContentLength > limit && kind != bodyOfQuote
-		if tooLarge {
+		if r.ContentLength == 0 || r.ContentLength > maxBody { // readBody rejects an oversized body without reading it
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -101,11 +119,7 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 			bodyPool.Put(a)
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // the extra byte detects an oversized body
-		_, err := a.ReadFrom(&a.from)
-		if err == nil && a.Len() > maxBody && limit > maxBody {
-			err = a.discardForeign(body)
-		}
-		if err != nil {
+		if _, err := a.ReadFrom(&a.from); err != nil {
 			// Do not reword this detail: released versions of the JavaScript client match it to retry the request.
 			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early", members: []byte(`,"body_incomplete":true`)})
 			return

@@ -119,7 +119,7 @@ func TestSharedErrors(t *testing.T) {
 	broken, shortTimeout := *s, *s
 	broken.handler = New(Options{Dev: true}) // no service, so handlers panic
 	shortTimeout.handler = New(Options{Dev: true, Service: s.service, Timeout: 50 * time.Millisecond})
-	large := `"line_item_ids"` + strings.Repeat(" ", maxBody+1-len(`"line_item_ids"`)) // a quote ignores other bodies
+	large := strings.Repeat(" ", maxBody+1)
 
 	for _, test := range []struct {
 		status        int
@@ -155,11 +155,16 @@ func TestSharedErrors(t *testing.T) {
 			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // an expired cart can still be erased
 				continue
 			}
-			if test.status == 422 && strings.HasSuffix(r[1], "/quote") { // a quote ignores Idempotency-Key too
+			erasesCart := r[0] == "DELETE" && r[1] == c.path
+			ignoresKey := erasesCart || strings.HasSuffix(r[1], "/quote")
+			if test.status == 422 && ignoresKey {
 				continue
 			}
 			if test.status == http.StatusRequestEntityTooLarge {
 				r[2] = large
+			}
+			if test.status == http.StatusUnsupportedMediaType {
+				r[2] = "text"
 			}
 			var headers []string
 			if test.header[0] != "" {
@@ -195,7 +200,7 @@ func TestSharedErrorsOnAllRoutes(t *testing.T) {
 		keyless.send(c.request(route, as("ada")...)).wantProblem(503, "customers-unavailable", "")
 		if operation.RequestBody != nil {
 			text := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "text/plain")...)
-			const body = "line_item_ids" // openings and quotes ignore a body that names none of their fields
+			const body = "text"
 			text.Body, text.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
 			m.send(text).wantProblem(415, "unsupported-media-type", "")
 			large := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "application/json")...)

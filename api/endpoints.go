@@ -71,7 +71,10 @@ var endpoints = []endpoint{
 			added(wire.Orders, "shipping_address", "billing_address").onlyAtOwner(), // older nodes reject or do not normalize some addresses
 		},
 	},
-	{method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, action: eraseCart, ownerSince: ledgerSince},
+	{
+		method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, action: eraseCart,
+		body: optionalBody, stores: nothing, ownerSince: ledgerSince,
+	},
 	{
 		method: "POST", pattern: lineItemsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 		fields: []newInput{added(rules.WireSelling, "adjustable"), added(wire.Orders, "hold_price")},
@@ -96,7 +99,7 @@ var endpoints = []endpoint{
 		priority: overload.Opening, since: wire.Agents,
 	},
 	{
-		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: bodyOfQuote,
+		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: optionalBody,
 		since: rules.WireSelling, fields: []newInput{added(wire.Orders, "line_item_ids")},
 		ownerSince: wire.Orders, // older nodes ignore the body, and the unit prices of the quote endpoint
 	},
@@ -112,7 +115,7 @@ var endpoints = []endpoint{
 	// Checkouts.
 	{
 		method: "POST", pattern: openRoute, audience: cartHolders,
-		waitsFor: theLedger | theShop, body: bodyOfOpening, stores: copyOfCart, priority: overload.Opening,
+		waitsFor: theLedger | theShop, body: optionalBody, stores: copyOfCart, priority: overload.Opening,
 		since: rules.WireCustomers,
 		fields: []newInput{
 			added(rules.WireSelling, "expected_total", "adjustments", "private_metadata"),
@@ -184,11 +187,12 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice, action: eraseCheckout,
-		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+		waitsFor: theLedger, body: optionalBody, since: rules.WireSelling,
 	},
 	{method: "GET", pattern: customerRoute, audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: rules.WireCustomers},
 	{
-		method: "DELETE", pattern: customerRoute, audience: backOffice, action: eraseCustomer, waitsFor: theLedger, since: rules.WireCustomers,
+		method: "DELETE", pattern: customerRoute, audience: backOffice, action: eraseCustomer,
+		waitsFor: theLedger, body: optionalBody, stores: nothing, since: rules.WireCustomers,
 		parameters: []newInput{added(rules.WireSelling, eraseOptions)},
 	},
 	{
@@ -197,7 +201,7 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest, audience: backOffice, action: eraseGuest,
-		waitsFor: theLedger, since: wire.Orders,
+		waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Orders,
 	},
 
 	// The node.

@@ -1,9 +1,7 @@
 package api
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
@@ -93,32 +91,35 @@ func textsOf(ids []rules.ID) (texts []string) {
 	return texts
 }
 
-// optionsPolicyOf returns the policy that erase_options selects in r's query or body. If they disagree, true wins.
-func optionsPolicyOf(r *http.Request, parameters *query) privacy.OptionsPolicy {
-	inQuery := parameters.flag(eraseOptions)
-	inBody := bodyField(r, eraseOptions)
-	switch {
-	case inQuery, inBody == "true":
-		return privacy.EraseClosedOptions
-	case parameters.Has(eraseOptions), inBody == "false":
-		return privacy.KeepOptions
+// parseErasure returns the policy that erase_options selects in r's query or body. If they disagree, true wins. It finishes
+// parameters, so the caller must read any others first.
+func (s *Server) parseErasure(r *http.Request, parameters *query) (policy privacy.OptionsPolicy, _ error) {
+	erase, named := parameters.flag(eraseOptions), parameters.Has(eraseOptions)
+	if err := parameters.finish(); err != nil {
+		return policy, err
 	}
-	return privacy.EraseUnneededOptions
+
+	err := s.parseOptionalBody(r, []string{eraseOptions}, func(p *parser) {
+		erase = p.Boolean() || erase
+		named = true
+	})
+	switch {
+	case err != nil:
+		return policy, err
+	case erase:
+		return privacy.EraseClosedOptions, nil
+	case named:
+		return privacy.KeepOptions, nil
+	}
+	return privacy.EraseUnneededOptions, nil
 }
 
-// bodyField returns the JSON of a field of r's body, or "" if there is none. An erasure ignores the rest of its body, so
-// nothing in it is an error.
-func bodyField(r *http.Request, name string) string {
-	body, ok := r.Body.(*bufferedBody)
-	if !ok {
-		return ""
+// checkCartErasure rejects any parameter or field. An erasure cannot be undone, so it must not ignore one such as dry_run.
+func (s *Server) checkCartErasure(r *http.Request) error {
+	if err := parseQuery(r).finish(); err != nil {
+		return err
 	}
-
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(bytes.TrimPrefix(body.Bytes(), []byte("\ufeff")), &fields) != nil {
-		return ""
-	}
-	return string(fields[name])
+	return s.parseOptionalBody(r, nil, nil)
 }
 
 func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.CustomerErasure, err error) {
@@ -126,9 +127,9 @@ func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.C
 	if err != nil {
 		return q, err
 	}
-	parameters := query{Values: r.URL.Query()} // earlier releases ignored unknown parameters here
-	q.Customer, q.Options = customer, optionsPolicyOf(r, &parameters)
-	if err := parameters.finish(); err != nil {
+	q.Customer = customer
+	q.Options, err = s.parseErasure(r, parseQuery(r, eraseOptions))
+	if err != nil {
 		return q, err
 	}
 	return q, rules.CheckCustomer(customer)
@@ -165,9 +166,8 @@ func (s *Server) eraseCart(ctx context.Context, w http.ResponseWriter, q *cart.R
 func (s *Server) eraseCheckout(w http.ResponseWriter, r *http.Request) {
 	var options privacy.Options
 	erase := func(ctx context.Context, id checkout.ID, _ cart.Access) (*checkout.Checkout, error) {
-		parameters := parseQuery(r, eraseOptions)
-		policy := optionsPolicyOf(r, parameters)
-		if err := parameters.finish(); err != nil {
+		policy, err := s.parseErasure(r, parseQuery(r, eraseOptions))
+		if err != nil {
 			return nil, err
 		}
 		result, err := s.checkouts.EraseCheckout(ctx, id, policy)

@@ -42,13 +42,11 @@ func TestErasureOfTheLineOptionsOfAnOrder(t *testing.T) {
 		{name: "default before the delivery", undelivered: true, reported: true},
 		{name: "true", query: "erase_options=true", erased: true},
 		{name: "true before the delivery", query: "erase_options=true", undelivered: true, erased: true},
-		{name: "true in the body", body: `{"reason": "asked", "erase_options": true }`, undelivered: true, erased: true},
+		{name: "true in the body", body: `{ "erase_options": true }`, undelivered: true, erased: true},
 		{name: "false", query: "erase_options=false"},
 		{name: "false before the delivery", query: "erase_options=false", undelivered: true},
 		{name: "false in the body", body: `{"erase_options":false}`},
-		{name: "another field", body: `{"a":{"erase_options":false}}`, erased: true},
-		{name: "a list", body: `[1]`, erased: true},
-		{name: "text", body: `not JSON`, erased: true},
+		{name: "null in the body", body: `{"erase_options":null}`, erased: true},
 	} {
 		for _, subject := range []string{"guest", "customer", "checkout"} {
 			t.Run(test.name+"/"+subject, func(t *testing.T) {

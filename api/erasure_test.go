@@ -126,7 +126,7 @@ func TestErasureOfACustomersLineOptions(t *testing.T) {
 	ada, bob := m.buy(m.cartOf("ada"), "ada@shop.example", as("ada")...), m.buy(m.cartOf("bob"), "bob@shop.example", as("bob")...)
 	m.do("DELETE", "/v1/customers/ada?erase_options=yes", "", m.admin...).want(422)
 	m.do("DELETE", "/v1/customers/ada?erase_options=true", "", m.admin...).want(204).wantErasure("erased")
-	m.do("DELETE", "/v1/customers/bob?unknown=1", "", m.admin...).want(204).wantErasure("erased")
+	m.do("DELETE", "/v1/customers/bob", "", m.admin...).want(204).wantErasure("erased")
 	m.do("GET", ada, "", m.admin...).wantNo("ada@").wantNo("For Zed")
 	m.do("GET", bob, "", m.admin...).wantNo("bob@").wantNo("For Zed")
 }

@@ -228,9 +228,10 @@ func TestTickets(t *testing.T) {
 	e := follow(t, s.serve().URL+c.path+"/events"+query)
 	e.wantRetry()
 	e.want("cart.snapshot", 0)
-	for _, other := range [][2]string{{"GET", ""}, {"DELETE", ""}, {"POST", "/events/tickets"}, {"DELETE", "/line-items"}} {
+	for _, other := range [][2]string{{"GET", ""}, {"POST", "/events/tickets"}, {"DELETE", "/line-items"}} {
 		s.do(other[0], c.path+other[1]+query, "").wantProblem(http.StatusNotFound, "cart-not-found", "")
 	}
+	s.do("DELETE", c.path+query, "").wantProblem(http.StatusBadRequest, "malformed-request", "")
 	another := s.create(`{"currency":"EUR"}`)
 	s.do("GET", another.path+"/events"+query, "").wantProblem(http.StatusNotFound, "cart-not-found", "")
 }

@@ -86,8 +86,8 @@ func appendReminder(b []byte, r privacy.Reminder) []byte {
 func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	parameters := parseQuery(r, "email", eraseOptions)
 	email := parameters.email()
-	options := optionsPolicyOf(r, parameters)
-	if err := parameters.finish(); err != nil {
+	options, err := s.parseErasure(r, parameters)
+	if err != nil {
 		s.fail(w, r, err)
 		return
 	}

@@ -277,6 +277,8 @@ paths:
 
         A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
         customer, use `DELETE /v1/customers/{customer_id}`.
+
+        The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -299,6 +301,9 @@ paths:
         '404': {$ref: '#/components/responses/CartNotFound'}
         '410': {$ref: '#/components/responses/Gone'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -676,9 +681,9 @@ paths:
         Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
         total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
 
-        To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
-        ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
-        that does not name `line_item_ids` is ignored.
+        To quote only some lines, send `line_item_ids`. The response still has the whole cart. It is a 409 if one of the
+        lines is not in the cart. A body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any
+        other must be JSON without unknown fields.
 
         If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
         no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed
@@ -896,7 +901,8 @@ paths:
 
         The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
         `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-        body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+        body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+        unknown fields.
 
         Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
         response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
@@ -1215,6 +1221,8 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -1827,6 +1835,8 @@ paths:
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -1907,6 +1917,8 @@ paths:
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -2256,7 +2268,7 @@ components:
         Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
         these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
         `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
-        the same effect; anything else in a body is ignored.
+        the same effect. Any other parameter or field returns 400, and nothing is erased.
       schema: {type: boolean}
       example: false
     CartID:

@@ -44,8 +44,7 @@ type bodyKind uint8
 const (
 	noBody bodyKind = iota // it is ignored
 	jsonBody
-	bodyOfOpening // may be foreign, up to maxForeignBody
-	bodyOfQuote   // may be foreign, at any size
+	optionalBody // JSON, or a placeholder such as null, which counts as no body
 )
 
 // stored says what an endpoint stores besides its request body.

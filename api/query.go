@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -33,9 +34,10 @@ func parseQuery(r *http.Request, names ...string) *query {
 	}
 	for name, list := range values {
 		if !slices.Contains(names, name) {
+			accepted := cmp.Or(strings.Join(names, ", "), "none")
 			q.err = &problem{
 				kind:   malformedRequest,
-				detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", strictjson.Truncate(name), strings.Join(names, ", ")),
+				detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", strictjson.Truncate(name), accepted),
 			}
 		} else if len(list) > 1 && name != "sku" {
 			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " must not be repeated"}

@@ -52,12 +52,8 @@ func (s *Server) quoteCart(w http.ResponseWriter, r *http.Request) {
 
 // selectionOf parses the optional QuoteCreate body. It returns nil if the quote is for the whole cart.
 func (s *Server) selectionOf(r *http.Request) (lines []rules.LineID, err error) {
-	p, err := newParser(r)
-	if err != nil || p.Empty() {
-		return nil, err
-	}
-	p.Fields(quoteFields, func(string) { lines = p.selection() })
-	return lines, p.finish(nil, s.service.Limits())
+	err = s.parseOptionalBody(r, []string{"line_item_ids"}, func(p *parser) { lines = p.selection() })
+	return lines, err
 }
 
 func appendQuote(b []byte, q *quote.Quote, currency string) []byte {

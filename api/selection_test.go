@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -124,16 +123,6 @@ func TestBadSelectionNeverMeansAllLines(t *testing.T) {
 	m.do("GET", checkoutsRoute, "", m.admin...).wantContains(`"checkouts":[]`)
 }
 
-func TestQuoteIgnoresOtherBodies(t *testing.T) {
-	m, c := openTwoLines(t)
-	want := string(m.askQuote(c, "").want(200).wantOmits("line_item_ids", "prices").body)
-	for _, body := range []string{`{}`, `{"quote_id":1}`, `{"a":{"line_item_ids":[]}}`, `{"a":`, `a=b`, strings.Repeat("x", maxForeignBody+1)} {
-		for _, headers := range [][]string{nil, {"Content-Type", "text/plain"}, {"Content-Encoding", "br"}, {"Content-Encoding", "gzip"}} {
-			m.askQuote(c, body, headers...).want(200).wantContains(want)
-		}
-	}
-}
-
 func TestSelectionIsForwarded(t *testing.T) {
 	m, c := openTwoLines(t)
 	node := m.forwardingTo(roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -144,7 +133,7 @@ func TestSelectionIsForwarded(t *testing.T) {
 		return w.Result(), nil
 	}))
 	node.askQuote(c, only("B")).want(200).wantContains(selecting("B"))
-	node.askQuote(c, "a=b", "Content-Type", "text/plain").want(200).wantContains(`"total":` + eur(500))
+	node.askQuote(c, "null", "Content-Type", "text/plain").want(200).wantContains(`"total":` + eur(500))
 }
 
 func TestKeyIsBoundToItsSelection(t *testing.T) {

@@ -304,11 +304,8 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		}
 		valid = true
 	}
-	if c.path == openRoute && c.parameter == nil { // a body that names none of the opening's fields is ignored
-		valid = valid || !slices.ContainsFunc(openingFields, func(name string) bool { return bytes.Contains(c.body, []byte(name)) })
-	}
-	if c.path == quoteRoute && c.parameter == nil {
-		valid = valid || !bytes.Contains(c.body, []byte("line_item_ids"))
+	if c.path == openRoute || c.path == quoteRoute {
+		valid = valid || c.parameter == nil && string(c.body) == "null" // it counts as no body
 	}
 	var right bool
 	switch place, _, _ := strings.Cut(c.name, " "); {

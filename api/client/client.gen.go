@@ -1894,6 +1894,8 @@ type ClientInterface interface {
 	// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
 	// customer, use `DELETE /v1/customers/{customer_id}`.
 	//
+	// The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
+	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
@@ -1941,7 +1943,8 @@ type ClientInterface interface {
 	//
 	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-	// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+	// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+	// unknown fields.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 	// response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
@@ -2423,6 +2426,8 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
 // customer, use `DELETE /v1/customers/{customer_id}`.
 //
+// The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
+//
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewEraseCartRequest(c.Server, cartID)
@@ -2510,7 +2515,8 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 //
 // The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 // `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+// unknown fields.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 // response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
@@ -4493,6 +4499,8 @@ type ClientWithResponsesInterface interface {
 	// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
 	// customer, use `DELETE /v1/customers/{customer_id}`.
 	//
+	// The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
+	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
@@ -4544,7 +4552,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-	// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+	// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+	// unknown fields.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 	// response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
@@ -5634,6 +5643,8 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
 // customer, use `DELETE /v1/customers/{customer_id}`.
 //
+// The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
+//
 // Returns a wrapper object for the known response body format(s).
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
@@ -5709,7 +5720,8 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 //
 // The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 // `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+// unknown fields.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 // response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than

@@ -161,9 +161,9 @@ func (r QuoteCartResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
 // Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
 // total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
 //
-// To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
-// ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
-// that does not name `line_item_ids` is ignored.
+// To quote only some lines, send `line_item_ids`. The response still has the whole cart. It is a 409 if one of the
+// lines is not in the cart. A body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any
+// other must be JSON without unknown fields.
 //
 // If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
 // no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed

@@ -84,6 +84,8 @@ export interface paths {
          *
          *     A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
          *     customer, use `DELETE /v1/customers/{customer_id}`.
+         *
+         *     The request has no query parameters or fields. With one, it returns 400, and nothing is erased.
          */
         delete: operations["EraseCart"];
         options?: never;
@@ -345,9 +347,9 @@ export interface paths {
          * @description Brings the cart's prices up to date, and returns the cart with its adjustments, shipping options, messages and
          *     total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
          *
-         *     To quote only some lines, send `line_item_ids`, and check that the quote repeats them: nodes of an earlier release
-         *     ignore the body. The response still has the whole cart. It is a 409 if one of the lines is not in the cart. A body
-         *     that does not name `line_item_ids` is ignored.
+         *     To quote only some lines, send `line_item_ids`. The response still has the whole cart. It is a 409 if one of the
+         *     lines is not in the cart. A body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any
+         *     other must be JSON without unknown fields.
          *
          *     If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
          *     no quantity and does not extend the cart's life. Do not request a quote in response to an event that changed
@@ -505,7 +507,8 @@ export interface paths {
          *
          *     The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
          *     `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-         *     body that names no field of `CheckoutCreate` is ignored, whatever its content type.
+         *     body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+         *     unknown fields.
          *
          *     Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
          *     response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
@@ -3237,7 +3240,7 @@ export interface components {
          * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
          *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
          *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
-         *     the same effect; anything else in a body is ignored.
+         *     the same effect. Any other parameter or field returns 400, and nothing is erased.
          * @example false
          */
         EraseOptions: boolean;
@@ -3803,6 +3806,9 @@ export interface operations {
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
             412: components["responses"]["PreconditionFailed"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
@@ -5592,7 +5598,7 @@ export interface operations {
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
                  *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
-                 *     the same effect; anything else in a body is ignored.
+                 *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
                  */
                 erase_options?: components["parameters"]["EraseOptions"];
@@ -5634,6 +5640,8 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CheckoutNotFound"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
@@ -6359,7 +6367,7 @@ export interface operations {
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
                  *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
-                 *     the same effect; anything else in a body is ignored.
+                 *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
                  */
                 erase_options?: components["parameters"]["EraseOptions"];
@@ -6395,6 +6403,8 @@ export interface operations {
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
@@ -6453,7 +6463,7 @@ export interface operations {
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
                  *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
-                 *     the same effect; anything else in a body is ignored.
+                 *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
                  */
                 erase_options?: components["parameters"]["EraseOptions"];
@@ -6516,6 +6526,8 @@ export interface operations {
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
