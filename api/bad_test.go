@@ -91,6 +91,7 @@ func TestBadBodies(t *testing.T) {
 		{"operation without a line", "POST", "/operations", `{"operations":[{"type":"add"}]}`, invalid, "validation-failed", "/operations/0"},
 		{"operation with both SKU and line ID", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","line_item_id":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`, invalid, "validation-failed", "/operations/0"},
 		{"operation ID not a UUID", "POST", "/operations", `{"operations":[{"type":"clear","operation_id":"1"}]}`, invalid, "validation-failed", "/operations/0/operation_id"},
+		{"operation ID without hyphens", "POST", "/operations", `{"operations":[{"type":"clear","operation_id":"f81d4fae7dec11d0a76500a0c91e6bf6"}]}`, invalid, "validation-failed", "/operations/0/operation_id"},
 		{"set of unknown line", "POST", "/operations", `{"operations":[{"type":"set","quantity":1,"line_item_id":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`, http.StatusNotFound, "line-item-not-found", "/operations/0"},
 		{"set without a quantity", "POST", "/operations", `{"operations":[{"type":"set","sku":"A"}]}`, invalid, "validation-failed", "/operations/0/quantity"},
 		{"remove with a quantity", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","quantity":1}]}`, invalid, "validation-failed", "/operations/0/quantity"},

@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 	"strings"
+	"uuid"
 
 	"cartd/api/internal/strictjson"
 	"cartd/cart/rules"
@@ -397,23 +398,12 @@ func commandOf(kind string, line rules.LineRef, quantity int64, details rules.De
 	return rules.Set{Line: line, Quantity: quantity, Details: details}
 }
 
-// isUUID reports whether s is a lowercase UUID. [RFC 9562]
+// isUUID reports whether s is a UUID in the usual form, with hyphens. [uuid.Parse] accepts other forms too, which would give
+// one operation several keys.
 func isUUID(s string) bool {
-	if len(s) != 36 {
-		return false
-	}
-	for i := range len(s) {
-		c := s[i]
-		valid := strings.IndexByte("0123456789abcdef", c) >= 0
-		switch i {
-		case 8, 13, 18, 23:
-			valid = c == '-'
-		}
-		if !valid {
-			return false
-		}
-	}
-	return true
+	const length = 36
+	_, err := uuid.Parse(s)
+	return err == nil && len(s) == length
 }
 
 // merge parses the body of a login merge request.
