@@ -209,9 +209,9 @@ func TestAgentCallsAreForwarded(t *testing.T) {
 
 type refusingShedder struct{ asked []overload.Priority }
 
-func (s *refusingShedder) Admit(p overload.Priority, _ bool) bool {
-	s.asked = append(s.asked, p)
-	return false
+func (s *refusingShedder) Decide(r overload.Request) overload.Decision {
+	s.asked = append(s.asked, r.Priority)
+	return overload.Decision{}
 }
 
 func TestAgentCallsPassTheGuards(t *testing.T) {

@@ -245,9 +245,11 @@ type ownerOfOne struct {
 	owner http.RoundTripper
 }
 
-func (o ownerOfOne) Forward(id rules.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
-	return id.String() != o.id || !try(o.owner)
+func (o ownerOfOne) Forward(id rules.ID, _ bool, try func(Owner) bool) (here bool) {
+	return id.String() != o.id || !try(toOwner(o.owner))
 }
+
+func (ownerOfOne) MakesCarts() bool { return true }
 
 func TestMyCartIsForwardedWithoutStoreLookup(t *testing.T) {
 	m, store := openFullShop(t), new(flakyStore)

@@ -13,21 +13,8 @@ import (
 
 // Shedder decides which requests an overloaded node refuses. It is for package node.
 type Shedder interface {
-	Admit(p overload.Priority, mayWait bool) bool
-}
-
-// decider is a Shedder that can also ask a refused client to wait. Shedder is a released interface, and cannot gain the method.
-type decider interface {
+	// Decide may block while the request waits for its turn.
 	Decide(r overload.Request) overload.Decision
-}
-
-var _ decider = (*overload.Shedder)(nil)
-
-func decide(shedder Shedder, r overload.Request) overload.Decision {
-	if d, ok := shedder.(decider); ok {
-		return d.Decide(r)
-	}
-	return overload.Decision{Admitted: shedder.Admit(r.Priority, r.MayWait)}
 }
 
 var errShed = &problem{kind: overloaded, detail: "the node is overloaded, so nothing was read or changed; retry later"}
@@ -39,7 +26,7 @@ func (s *Server) shed(shedder Shedder) MiddlewareFunc {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			x := exchangeOf(w)
 			e := endpointOf(r)
-			decision := decide(shedder, overload.Request{
+			decision := shedder.Decide(overload.Request{
 				Priority: e.priorityFor(&x.caller),
 				MayWait:  !s.observer.forwarded, // the forwarding node would time out, and try other owners
 				Patient:  e.isPatient(&x.caller),

@@ -18,9 +18,9 @@ type shedBelow struct {
 	mayWait      bool
 }
 
-func (s *shedBelow) Admit(p overload.Priority, mayWait bool) bool {
-	s.asked, s.mayWait = p, mayWait
-	return p >= s.limit
+func (s *shedBelow) Decide(r overload.Request) overload.Decision {
+	s.asked, s.mayWait = r.Priority, r.MayWait
+	return overload.Decision{Admitted: r.Priority >= s.limit}
 }
 
 func (s *shedBelow) option(o *Options, _ *cart.Options) { o.Shedder = s }
@@ -188,9 +188,9 @@ type slowShedder struct {
 	refuses bool
 }
 
-func (s *slowShedder) Admit(overload.Priority, bool) bool {
+func (s *slowShedder) Decide(overload.Request) overload.Decision {
 	time.Sleep(s.wait)
-	return !s.refuses
+	return overload.Decision{Admitted: !s.refuses}
 }
 
 // deadlineRecorder records the deadlines that a handler sets.

@@ -152,13 +152,15 @@ type ownerPool struct {
 	busy  chan struct{}
 }
 
-func (p ownerPool) Forward(_ rules.ID, stream bool, try func(http.RoundTripper) bool) (here bool) {
+func (p ownerPool) Forward(_ rules.ID, stream bool, try func(Owner) bool) (here bool) {
 	if !stream {
 		p.busy <- struct{}{}
 		defer func() { <-p.busy }()
 	}
-	return !try(p.owner)
+	return !try(toOwner(p.owner))
 }
+
+func (ownerPool) MakesCarts() bool { return true }
 
 // Forwarded adds that wait for a slow catalog do not take all connections to their owner.
 func TestSlowCatalogLeavesConnectionsForOtherRequests(t *testing.T) {

@@ -29,15 +29,19 @@ type Forwarder interface {
 	// owner, it does not call try. It returns true if this node should handle the request itself, because it is an
 	// owner or because no owner responded.
 	//
-	// Each RoundTripper fills in the host of the request URL. If stream is true, it must support very many concurrent
-	// requests with long-lived responses.
-	Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (responded bool)) (here bool)
-}
+	// If stream is true, each owner must support very many concurrent requests with long-lived responses.
+	Forward(id rules.ID, stream bool, try func(Owner) (responded bool)) (here bool)
 
-// CartMaker is an optional interface for a [Forwarder] whose node is sometimes unable to create carts.
-type CartMaker interface {
 	// MakesCarts reports whether this node can create carts. If it cannot, the request is forwarded to another node.
 	MakesCarts() bool
+}
+
+// Owner sends requests to one node that owns a cart. RoundTrip fills in the host of the request's URL.
+type Owner interface {
+	http.RoundTripper
+
+	// Wire returns the highest wire version that the node supports.
+	Wire() uint64
 }
 
 // responseKind says what a forwarded request responds with.
@@ -64,7 +68,7 @@ func (s *Server) forward(kind responseKind) MiddlewareFunc {
 				return
 			}
 			var y *relay
-			here := s.tryOwners(r, id, stream, func(owner http.RoundTripper) bool {
+			here := s.tryOwners(r, id, stream, func(owner Owner) bool {
 				if !s.ownerSupports(owner, r) {
 					return false
 				}
@@ -92,7 +96,7 @@ const maxPooledAdds = 64
 
 // tryOwners calls the Forwarder. Requests that wait for the shop are sent like streams, so that a slow shop cannot use up
 // the connections. Adds rarely wait and streams cost more, so adds are sent that way only when they pile up.
-func (s *Server) tryOwners(r *http.Request, id rules.ID, stream bool, try func(owner http.RoundTripper) bool) (here bool) {
+func (s *Server) tryOwners(r *http.Request, id rules.ID, stream bool, try func(Owner) bool) (here bool) {
 	if s.catalogWait(r) > 0 {
 		defer s.adding.Add(-1)
 		stream = s.adding.Add(1) > maxPooledAdds
@@ -115,7 +119,7 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id rules.I
 		}
 		return id, err == nil // on error, the local handler rejects the request
 	}
-	if maker, ok := s.forwarder.(CartMaker); isRead(r) || !ok || maker.MakesCarts() {
+	if isRead(r) || s.forwarder.MakesCarts() {
 		return id, false
 	}
 	return rules.NewID(), true // this node cannot create events, so a random ID selects another node

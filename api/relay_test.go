@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -28,14 +29,28 @@ import (
 // owners is a Forwarder that tries the same owners for every cart.
 type owners []http.RoundTripper
 
-func (o owners) Forward(_ rules.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
+func (o owners) Forward(_ rules.ID, _ bool, try func(Owner) bool) (here bool) {
 	for _, owner := range o {
-		if try(owner) {
+		if try(toOwner(owner)) {
 			return false
 		}
 	}
 	return true
 }
+
+func (owners) MakesCarts() bool { return true }
+
+// toOwner returns an owner that supports every feature, unless transport has a version of its own.
+func toOwner(transport http.RoundTripper) Owner {
+	if owner, ok := transport.(Owner); ok {
+		return owner
+	}
+	return upToDate{transport}
+}
+
+type upToDate struct{ http.RoundTripper }
+
+func (upToDate) Wire() uint64 { return math.MaxUint64 }
 
 // nonCreating is a Forwarder whose node cannot create carts itself.
 type nonCreating struct{ owners }

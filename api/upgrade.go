@@ -103,31 +103,20 @@ func (in newInput) inQuery(r *http.Request) bool {
 	return slices.ContainsFunc(in.names, r.URL.Query().Has)
 }
 
-// Versioned is an optional interface for the owners that a [Forwarder] provides. It identifies owners that run an
-// earlier release.
-type Versioned interface {
-	// Wire returns the highest wire version that the owner supports.
-	Wire() uint64
-}
-
 // ownerSupports reports whether owner supports every feature that r uses, so that r can be forwarded to it.
-func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
-	v, ok := owner.(Versioned)
-	if !ok {
-		return true
-	}
+func (s *Server) ownerSupports(owner Owner, r *http.Request) bool {
 	writesToRegions := s.durability.Regions() != 0 && !isRead(r)
-	if v.Wire() < rules.WireCustomers && writesToRegions {
+	if owner.Wire() < rules.WireCustomers && writesToRegions {
 		return false // the owner cannot honor this node's multi-region default, which also applies during an upgrade
 	}
 	writesToZones := s.durability.NeedsZones() && !isRead(r)
-	if v.Wire() < wire.Zones && writesToZones {
+	if owner.Wire() < wire.Zones && writesToZones {
 		return false
 	}
-	if v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
+	if owner.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {
 		return false // the owner would not ask the shop's catalog
 	}
-	return !needsLaterOwner(r, v.Wire())
+	return !needsLaterOwner(r, owner.Wire())
 }
 
 // Limits of version 0.1.0.

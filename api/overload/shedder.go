@@ -64,11 +64,6 @@ func (s *Shedder) Decide(r Request) Decision {
 	return decision
 }
 
-// Admit is like [Shedder.Decide], but only reports whether the request may proceed.
-func (s *Shedder) Admit(p Priority, mayWait bool) bool {
-	return s.Decide(Request{Priority: p, MayWait: mayWait}).Admitted
-}
-
 func (s *Shedder) decideDuringBacklog(r Request) Decision {
 	s.mu.Lock()
 	if r.Priority == Opening || !r.MayWait {

@@ -59,7 +59,8 @@ func TestBurstIsDeferred(t *testing.T) {
 		if got := c.admitted.Load(); got != 0 {
 			t.Fatalf("%d requests did not wait", got)
 		}
-		if !c.Admit(Opening, true) || !c.Admit(Essential, true) || !c.Admit(Read, false) {
+		admits := func(p Priority, mayWait bool) bool { return c.Decide(Request{Priority: p, MayWait: mayWait}).Admitted }
+		if !admits(Opening, true) || !admits(Essential, true) || !admits(Read, false) {
 			t.Error("a request that may not wait was refused")
 		}
 		c.sample(target, 0)
@@ -83,7 +84,7 @@ func TestOverloadIsSummarized(t *testing.T) {
 		for began := time.Now(); time.Since(began) < 25*time.Second; rounds++ {
 			c.sample(2*target, 2*minQueue)
 			c.send(sent, Read)
-			if !c.Admit(Essential, true) {
+			if !c.Decide(Request{Priority: Essential, MayWait: true}).Admitted {
 				t.Fatal("an essential request was refused")
 			}
 		}
@@ -156,7 +157,7 @@ func TestStopAdmitsWaitingRequests(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if !s.Admit(Read, true) {
+		if !s.Decide(Request{Priority: Read, MayWait: true}).Admitted {
 			t.Error("the request was refused")
 		}
 	})

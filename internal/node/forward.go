@@ -117,9 +117,9 @@ func peerProtocols() *http.Protocols {
 	return p
 }
 
-// Forward implements [api.Forwarder]. It calls try with a transport to each owner of the cart in turn, until one
+// Forward implements [api.Forwarder]. It calls try with each owner of the cart in turn, until one
 // responds. It returns true if this node has to serve the request itself.
-func (f *forwarder) Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
+func (f *forwarder) Forward(id rules.ID, stream bool, try func(api.Owner) (responded bool)) (here bool) {
 	f.steps.wait()
 	return f.core.Forward(id, func(m replication.Member) bool {
 		to := owner{f.tunnels, &f.peers, m.Start, m.MaxWire}
@@ -132,8 +132,6 @@ func (f *forwarder) Forward(id rules.ID, stream bool, try func(owner http.RoundT
 		return try(to)
 	})
 }
-
-var _ api.CartMaker = (*forwarder)(nil)
 
 // MakesCarts reports whether this node can create carts. It cannot while its clock is skewed, because it then creates
 // no events.
@@ -164,7 +162,7 @@ func (f *forwarder) close(context.Context) error {
 	return nil
 }
 
-// owner is an [http.RoundTripper] that sends requests to one owner of a cart.
+// owner is an [api.Owner]. It sends requests to one owner of a cart.
 type owner struct {
 	transport http.RoundTripper
 	peers     *devPeers
@@ -172,9 +170,7 @@ type owner struct {
 	wire      uint64
 }
 
-var _ api.Versioned = owner{}
-
-// Wire returns the highest wire version that the owner supports. It implements [api.Versioned].
+// Wire returns the highest wire version that the owner supports.
 func (o owner) Wire() uint64 { return o.wire }
 
 // RoundTrip sends r to the owner.
