@@ -206,7 +206,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/api$
+            - cartd/api/client$
             - cartd/api/shop$
             - cartd/cart/rules$
             - cartd/internal/base

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -131,7 +132,7 @@ func withHeaders(headers ...string) credentialSetter {
 func (m *fullShop) callers() map[string][]credentialSetter {
 	other := m.guestScene()
 	ticket := func(r *http.Request, c scene) {
-		var made Ticket
+		var made client.Ticket
 		m.do("POST", c.path+ticketsPath, "", c.credentials...).want(http.StatusCreated).decode(&made)
 		r.URL.RawQuery += "&ticket=" + made.Ticket
 	}

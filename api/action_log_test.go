@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -112,7 +113,7 @@ func TestRecordOfACustomer(t *testing.T) {
 	m, log := openRecordedShop(t)
 	c := m.customerScene()
 	m.complete(c, "").want(200)
-	var export CustomerExport
+	var export client.CustomerExport
 	m.send(c.request("GET "+customerRoute, m.admin...)).want(200).decode(&export)
 	ids := []string{c.checkout}
 	for _, exported := range export.Carts {

@@ -10,6 +10,7 @@ import (
 	"path"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/privacy"
@@ -92,9 +93,9 @@ func TestLinkSenderLearnsNothingAcrossAPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stream.Close()
-	var ticket Ticket
+	var ticket client.Ticket
 	sender.do("POST", ticketsPath, "").want(http.StatusCreated).decode(&ticket)
-	var reminder IssuedToken
+	var reminder client.IssuedToken
 	west.do("POST", sender.path+"/tokens", "", west.storefront...).want(http.StatusCreated).decode(&reminder)
 	tryOrder := func() {
 		t.Helper()

@@ -25,7 +25,7 @@ const warnEvery = time.Minute
 // authorize returns middleware that rejects a request whose credentials are invalid or insufficient for its route. Invalid
 // credentials are not treated as anonymous, because that would hide a misconfiguration. Access to an individual cart is
 // checked later, by package cart.
-func (s *Server) authorize() MiddlewareFunc {
+func (s *Server) authorize() middleware {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if err := callerOf(w).authorize(r); err != nil {

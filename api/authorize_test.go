@@ -2,6 +2,8 @@ package api
 
 import (
 	"testing"
+
+	"cartd/api/client"
 )
 
 func TestSupportSeesNoPrivateMetadata(t *testing.T) {
@@ -51,7 +53,7 @@ func TestSupportCannotEndThePaymentOfAClosedCheckout(t *testing.T) {
 func TestLoginEndsReminderTokens(t *testing.T) {
 	m := openFullShop(t)
 	c := m.guestScene()
-	var issued IssuedToken
+	var issued client.IssuedToken
 	m.send(c.request("POST "+tokensRoute, m.storefront...)).want(201).decode(&issued)
 	reminder := []string{"Cart-Token", issued.Token}
 	m.send(c.request("GET "+checkoutRoute, reminder...)).want(200)
@@ -76,7 +78,7 @@ func TestLoginEndsReminderTokens(t *testing.T) {
 func TestReminderTokenCannotReplayAnOpeningAfterALogin(t *testing.T) {
 	m := openFullShop(t)
 	c := m.guestAt("zoe@shop.example", "Zoe Road")
-	var issued IssuedToken
+	var issued client.IssuedToken
 	m.send(c.request("POST "+tokensRoute, m.storefront...)).want(201).decode(&issued)
 	reminder := []string{"Cart-Token", issued.Token}
 	open := func(credentials []string) response {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
@@ -31,7 +32,7 @@ func (m *fullShop) cacheUsage() (stop func()) {
 
 func (s *shop) wantStatuses(query, want string) {
 	s.t.Helper()
-	var list AvailabilityList
+	var list client.AvailabilityList
 	s.do("GET", availabilityRoute+"?"+query, "").want(200).decode(&list)
 	var got []string
 	for _, item := range list.Items {

@@ -19,8 +19,8 @@ func (s *Server) officeDeadline(r *http.Request) (context.Context, context.Cance
 	return context.WithTimeout(context.WithoutCancel(r.Context()), 3*s.timeoutOf(r))
 }
 
-// ListCarts returns a page of carts.
-func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
+// listCarts returns a page of carts.
+func (s *Server) listCarts(w http.ResponseWriter, r *http.Request) {
 	search, err := searchOf(r)
 	var unsearched []string
 	if search.Email != "" {
@@ -59,8 +59,8 @@ func searchOf(r *http.Request) (cart.Search, error) {
 	return search, q.finish()
 }
 
-// ExplainCart returns the entries that make up each quantity in a cart.
-func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// explainCart returns the entries that make up each quantity in a cart.
+func (s *Server) explainCart(w http.ResponseWriter, r *http.Request, cartID string) {
 	q, err := s.request(w, r, cartID)
 	var state *rules.State
 	if err == nil {
@@ -75,8 +75,8 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
-// ExportCustomer returns all stored data about a customer.
-func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
+// exportCustomer returns all stored data about a customer.
+func (s *Server) exportCustomer(w http.ResponseWriter, r *http.Request, customer string) {
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
 	data, err := s.customerData(ctx, customer)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -58,7 +59,7 @@ func TestListCarts(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", query, got, want)
 		}
 	}
-	var page CartList
+	var page client.CartList
 	m.do("GET", "/v1/carts?limit=3", "", m.admin...).wantContains(`"merged_into":"` + id).decode(&page)
 	for _, query := range []string{"cursor=x", "state=active&cursor=" + *page.NextCursor, "customer_id=ada&cursor=" + *page.NextCursor, "customer=ada"} {
 		m.do("GET", "/v1/carts?"+query, "", m.admin...).wantProblem(400, "malformed-request", "")
@@ -70,12 +71,12 @@ func TestExplanation(t *testing.T) {
 	customerCart, guest := m.customerScene(), m.cartScene()
 	set := m.do("PATCH", customerCart.path+"/line-items/"+customerCart.LineItems[0].ID, `{"quantity":2}`, customerCart.credentials...).want(200).cart()
 	m.merge(guest.created, customerCart.credentials...).wantUnits(3)
-	var got Explanation
+	var got client.Explanation
 	m.do("GET", customerCart.path+"/explanation", "", m.admin...).want(200).decode(&got)
-	want := []ExplainedLineItem{{
+	want := []client.ExplainedLineItem{{
 		ID: guest.LineItems[0].ID, SKU: "A", Quantity: 3,
 		Sentence: "The quantity is 3: it was set to 2; in guest cart " + guest.ID + ", 1 was added.",
-		Entries: []ExplainedEntry{
+		Entries: []client.ExplainedEntry{
 			{Kind: "add", Quantity: 1, Counts: true, FromCart: &guest.ID},
 			{Kind: "set", Quantity: 2, Counts: true, At: &set.UpdatedAt},
 		},
@@ -115,7 +116,7 @@ func TestExportAndErasure(t *testing.T) {
 		m.do("POST", sale+"/complete", "", m.storefront...).want(200)
 		m.merge(m.create(`{"currency":"USD"}`), credentials...).want(200)
 
-		var export CustomerExport
+		var export client.CustomerExport
 		m.do("GET", path, "", m.admin...).want(200).wantContains("zoe@shop.example").decode(&export)
 		if export.CustomerID != customer || len(export.Carts) != 4 || len(export.Checkouts) != 2 || len(export.RemovedLineItems) < 2 {
 			t.Errorf("%+v", export)

@@ -104,7 +104,7 @@ func BenchmarkMiddleware(b *testing.B) {
 		x := &exchange{observer: newObserver(Options{}), request: r, caller: caller{dev: true}}
 		for b.Loop() {
 			x.ResponseWriter = &discardWriter{http.Header{}}
-			server.GetCart(x, r, c.ID)
+			server.getCart(x, r, c.ID)
 		}
 	})
 	for _, g := range guards {

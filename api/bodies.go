@@ -5,6 +5,7 @@ import (
 	"strings"
 	"uuid"
 
+	"cartd/api/client"
 	"cartd/api/internal/strictjson"
 	"cartd/cart/rules"
 )
@@ -407,7 +408,7 @@ func isUUID(s string) bool {
 }
 
 // merge parses the body of a login merge request.
-func (p *parser) merge() (m CartMerge) {
+func (p *parser) merge() (m client.CartMerge) {
 	ok := p.Fields([]string{"cart_id", "token", "cart_context"}, func(name string) {
 		switch value := p.Text(); name {
 		case "cart_id":

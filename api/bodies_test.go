@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -59,7 +60,7 @@ func TestNullEqualsOmitted(t *testing.T) {
 		`"sku":"A","title":null,"image_url":null,"unit_price":null,"options":null,"metadata":null,"quantity":null`,
 		`"sku":"A","options":{"size":null},"metadata":{"gift":null}`,
 	} {
-		got := [][]LineItem{s.create(`{"currency":"EUR","line_items":[{` + line + `}]}`).LineItems}
+		got := [][]client.LineItem{s.create(`{"currency":"EUR","line_items":[{` + line + `}]}`).LineItems}
 		for path, body := range map[string]string{
 			"/line-items": `{` + line + `}`,
 			"/operations": `{"operations":[{"type":"add","operation_id":null,"line_item_id":null,` + line + `}]}`,
@@ -68,7 +69,7 @@ func TestNullEqualsOmitted(t *testing.T) {
 			s.do("POST", c.path+path, body, "Cart-Token", c.token).want(http.StatusOK)
 			got = append(got, s.do("GET", c.path, "", "Cart-Token", c.token).cart().LineItems)
 		}
-		if !reflect.DeepEqual(got, [][]LineItem{want, want, want}) {
+		if !reflect.DeepEqual(got, [][]client.LineItem{want, want, want}) {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
@@ -154,7 +155,7 @@ func TestOperationIDInAnyCase(t *testing.T) {
 	c := s.create(`{"currency":"EUR"}`)
 	const upper = "0B6F8A52-6F5C-4F0E-9D7A-9F0F3A1C2B3D"
 	for _, id := range []string{upper, strings.ToLower(upper)} {
-		var got OperationResults
+		var got client.OperationResults
 		s.do("POST", c.path+"/operations", `{"operations":[{"type":"add","sku":"A","operation_id":"`+id+`"}]}`).want(http.StatusOK).decode(&got)
 		if back := *got.Results[0].OperationID; back != id || got.Cart.TotalQuantity != 1 {
 			t.Errorf("operation ID %s was returned as %s with %d units, want the same ID and 1 unit", id, back, got.Cart.TotalQuantity)

@@ -9,8 +9,8 @@ import (
 	"cartd/cart/store"
 )
 
-// CreateCart creates a guest cart and returns it with its token.
-func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
+// createCart creates a guest cart and returns it with its token.
+func (s *Server) createCart(w http.ResponseWriter, r *http.Request) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	p, err := newParser(r)
@@ -42,8 +42,8 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	out.write(w, r, http.StatusCreated, result.Reached)
 }
 
-// GetCart returns a cart, or 304 if it matches If-None-Match.
-func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// getCart returns a cart, or 304 if it matches If-None-Match.
+func (s *Server) getCart(w http.ResponseWriter, r *http.Request, cartID string) {
 	q, err := s.request(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
@@ -62,8 +62,8 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 	out.write(w, r, http.StatusOK, store.Reached{})
 }
 
-// EraseCart permanently erases a guest cart, or empties a customer cart.
-func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// eraseCart permanently erases a guest cart, or empties a customer cart.
+func (s *Server) eraseCart(w http.ResponseWriter, r *http.Request, cartID string) {
 	q, err := s.request(w, r, cartID)
 	if err == nil {
 		err = s.checkCartErasure(r)
@@ -72,7 +72,7 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 	if err == nil {
 		ctx, cancel := s.deadline(r)
 		defer cancel()
-		reached, err = s.eraseCart(ctx, w, &q)
+		reached, err = s.performCartErasure(ctx, w, &q)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -102,49 +102,49 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, r, http.StatusCreated, append(b, '}'))
 }
 
-// UpdateCart updates a cart's note, email, addresses, shipping option or metadata.
-func (s *Server) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// updateCart updates a cart's note, email, addresses, shipping option or metadata.
+func (s *Server) updateCart(w http.ResponseWriter, r *http.Request, cartID string) {
 	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.singleStep(p.cartPatch())
 	})
 }
 
-// AddLineItem adds units of a product to a cart.
-func (s *Server) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// addLineItem adds units of a product to a cart.
+func (s *Server) addLineItem(w http.ResponseWriter, r *http.Request, cartID string) {
 	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.singleStep(p.lineItem(callerOf(w).canSetPrices()))
 	})
 }
 
-// ClearLineItems removes all lines from a cart.
-func (s *Server) ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// clearLineItems removes all lines from a cart.
+func (s *Server) clearLineItems(w http.ResponseWriter, r *http.Request, cartID string) {
 	s.change(w, r, cartID, rules.Step{Command: rules.Clear{}})
 }
 
-// UpdateLineItem updates a line's quantity, price or metadata.
-func (s *Server) UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
+// updateLineItem updates a line's quantity, price or metadata.
+func (s *Server) updateLineItem(w http.ResponseWriter, r *http.Request, cartID, lineItemID string) {
 	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.linePatch(lineOf(lineItemID), s.service.Limits().Quantity, callerOf(w).canSetPrices())
 	})
 }
 
-// RemoveLineItem removes a line from a cart.
-func (s *Server) RemoveLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
+// removeLineItem removes a line from a cart.
+func (s *Server) removeLineItem(w http.ResponseWriter, r *http.Request, cartID, lineItemID string) {
 	s.change(w, r, cartID, rules.Step{Command: rules.Remove{Line: lineOf(lineItemID)}})
 }
 
-// PutDiscountCode adds a discount code to a cart.
-func (s *Server) PutDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
+// putDiscountCode adds a discount code to a cart.
+func (s *Server) putDiscountCode(w http.ResponseWriter, r *http.Request, cartID, code string) {
 	s.change(w, r, cartID, rules.Step{Command: rules.PutCode{Code: code}})
 }
 
-// RemoveDiscountCode removes a discount code from a cart.
-func (s *Server) RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
+// removeDiscountCode removes a discount code from a cart.
+func (s *Server) removeDiscountCode(w http.ResponseWriter, r *http.Request, cartID, code string) {
 	s.change(w, r, cartID, rules.Step{Command: rules.RemoveCode{Code: code}})
 }
 
-// ApplyOperations applies a batch of operations atomically.
-func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// applyOperations applies a batch of operations atomically.
+func (s *Server) applyOperations(w http.ResponseWriter, r *http.Request, cartID string) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	var operations []operation

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -20,7 +21,7 @@ import (
 func TestCartLifecycle(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},"title":"Red tee"}]}`)
-	if c.Currency != "EUR" || c.State != CartStateActive || c.TotalQuantity != 2 || c.Subtotal.Amount != 5000 {
+	if c.Currency != "EUR" || c.State != client.CartStateActive || c.TotalQuantity != 2 || c.Subtotal.Amount != 5000 {
 		t.Errorf("created: %+v", c.CreatedCart)
 	}
 	line := c.LineItems[0]
@@ -84,7 +85,7 @@ func TestOperations(t *testing.T) {
 		{"type":"decrement","sku":"A"},
 		{"type":"decrement","sku":"NONE","quantity":7},
 		{"type":"remove","sku":"NONE"}]}`).want(http.StatusOK)
-	var got OperationResults
+	var got client.OperationResults
 	a.decode(&got)
 	var quantities []int
 	for _, r := range got.Results {

@@ -14,8 +14,8 @@ import (
 
 var errNoLedger = &rules.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url, as do those in a cluster without --database-url; an operator must set it"}
 
-// OpenCheckout opens a checkout for the cart contents that the request's Cart-Context identifies.
-func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// openCheckout opens a checkout for the cart contents that the request's Cart-Context identifies.
+func (s *Server) openCheckout(w http.ResponseWriter, r *http.Request, cartID string) {
 	opened, err := s.open(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
@@ -32,7 +32,7 @@ func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID Car
 	writeCheckout(w, r, status, opened.Checkout)
 }
 
-func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (opened checkout.Opened, err error) {
+func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID string) (opened checkout.Opened, err error) {
 	if r.Header.Get("Cart-Context") == "" {
 		return opened, &problem{kind: preconditionRequired, detail: "to open a checkout, send the Cart-Context of the cart that the shopper saw"}
 	}
@@ -114,13 +114,13 @@ func (s *Server) conflictProblem(id rules.ID, conflict *checkout.ConflictError) 
 // selectionIsGone reports whether q is for a selection of which no line is in the cart.
 func selectionIsGone(q *quote.Quote) bool { return q.Selection != nil && len(q.Selection) == 0 }
 
-// GetCheckout returns a checkout.
-func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+// getCheckout returns a checkout.
+func (s *Server) getCheckout(w http.ResponseWriter, r *http.Request, checkoutID string) {
 	s.serveCheckout(w, r, checkoutID, s.checkouts.Get)
 }
 
-// CancelCheckout cancels a checkout that will not be paid.
-func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+// cancelCheckout cancels a checkout that will not be paid.
+func (s *Server) cancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID string) {
 	cancel := s.checkouts.Cancel
 	if s.payments != nil {
 		cancel = s.payments.Cancel
@@ -128,8 +128,8 @@ func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkout
 	s.serveCheckout(w, r, checkoutID, cancel)
 }
 
-// CompleteCheckout completes a checkout and records the sale.
-func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+// completeCheckout completes a checkout and records the sale.
+func (s *Server) completeCheckout(w http.ResponseWriter, r *http.Request, checkoutID string) {
 	s.serveCheckout(w, r, checkoutID, func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
 		p, err := newParser(r)
 		if err != nil {
@@ -151,7 +151,7 @@ func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checko
 type checkoutAction func(context.Context, checkout.ID, cart.Access) (*checkout.Checkout, error)
 
 // serveCheckout performs act and responds with the checkout.
-func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) {
+func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutID string, act checkoutAction) {
 	c, err := s.perform(w, r, checkoutID, act)
 	if err != nil {
 		s.fail(w, r, err)
@@ -161,7 +161,7 @@ func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutI
 }
 
 // perform calls act with the request's deadline and credentials.
-func (s *Server) perform(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) (*checkout.Checkout, error) {
+func (s *Server) perform(w http.ResponseWriter, r *http.Request, checkoutID string, act checkoutAction) (*checkout.Checkout, error) {
 	if _, _, err := singleHeader(r, "Cart-Token"); err != nil {
 		return nil, err
 	}

@@ -17,8 +17,8 @@ import (
 	"cartd/internal/base/stabletext"
 )
 
-// ListCheckouts returns a page of checkouts.
-func (s *Server) ListCheckouts(w http.ResponseWriter, r *http.Request) {
+// listCheckouts returns a page of checkouts.
+func (s *Server) listCheckouts(w http.ResponseWriter, r *http.Request) {
 	q, err := checkoutQueryOf(r)
 	if err == nil && s.checkouts == nil {
 		err = errNoLedger

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 )
 
@@ -63,7 +64,7 @@ func TestListCheckoutsByPaymentReference(t *testing.T) {
 	want("pi_%25")
 	want("PI_DECLINED")
 
-	var page CheckoutList
+	var page client.CheckoutList
 	m.do("GET", checkoutsRoute+"?limit=1&payment_reference=pi_declined", "", m.support...).want(200).decode(&page)
 	m.do("GET", checkoutsRoute+"?payment_reference=other&cursor="+*page.NextCursor, "", m.support...).want(400)
 	for _, bad := range []string{"%00", "%ff", strings.Repeat("x", checkout.MaxReference+1)} {

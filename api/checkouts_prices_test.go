@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -40,7 +41,7 @@ func (m *pricedShop) open(c scene, headers ...string) response {
 }
 
 // conflict opens a checkout that must be rejected, and continues from the context of the response.
-func (m *pricedShop) conflict(c *scene, headers ...string) Problem {
+func (m *pricedShop) conflict(c *scene, headers ...string) client.Problem {
 	m.t.Helper()
 	a := m.open(*c, headers...)
 	if a.status != 409 {
@@ -55,7 +56,7 @@ func (m *pricedShop) add(c scene, item string, headers ...string) (context strin
 	return m.do("POST", c.path+lineItemsPath, item, headers...).want(200).header.Get("Cart-Context")
 }
 
-func wantSubtotal(t *testing.T, got Money, want int64) {
+func wantSubtotal(t *testing.T, got client.Money, want int64) {
 	t.Helper()
 	if got.Amount != want {
 		t.Errorf("the subtotal is %d, want %d", got.Amount, want)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 )
 
@@ -123,7 +124,7 @@ func TestListCheckouts(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", query, got, want)
 		}
 	}
-	var page CheckoutList
+	var page client.CheckoutList
 	m.do("GET", "/v1/checkouts?limit=1", "", m.admin...).decode(&page)
 	for _, cursor := range []string{"x", *page.NextCursor + "AA", *page.NextCursor + "&state=open", *page.NextCursor + "&cart_id=" + scenes[0].ID} {
 		m.do("GET", "/v1/checkouts?cursor="+cursor, "", m.admin...).wantProblem(400, "malformed-request", "")

@@ -3,18 +3,15 @@ package api
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"strconv"
-
-	"github.com/go-chi/chi/v5"
 
 	"cartd/api/internal/strictjson"
 	"cartd/cart"
 	"cartd/cart/rules"
 )
 
-// GetMyCart returns the calling customer's cart in the requested currency.
-func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
+// getMyCart returns the calling customer's cart in the requested currency.
+func (s *Server) getMyCart(w http.ResponseWriter, r *http.Request) {
 	currency, err := currencyOf(r)
 	var id rules.ID
 	if err == nil {
@@ -27,7 +24,7 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 	if seen := r.Header.Get("Cart-Context"); seen != "" {
 		id = s.service.SeenCart(callerOf(w).customer, currency, id, seen) // the context may belong to an earlier, erased cart
 	}
-	s.GetCart(w, r, id.String())
+	s.getCart(w, r, id.String())
 }
 
 // currencyOf returns the validated currency query parameter of r.
@@ -43,8 +40,8 @@ func currencyOf(r *http.Request) (string, error) {
 	return values[0], rules.CheckCurrency(strictjson.Truncate(values[0]))
 }
 
-// MergeCart merges a guest cart into the calling customer's cart.
-func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
+// mergeCart merges a guest cart into the calling customer's cart.
+func (s *Server) mergeCart(w http.ResponseWriter, r *http.Request) {
 	q, err := s.mergeRequest(w, r)
 	var result cart.MergeResult
 	if err == nil {
@@ -159,12 +156,9 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	if callerOf(w).customer != "" {
 		return nil, &problem{kind: notAllowed, detail: "this endpoint reaches two customers, so it must be called without Cart-Customer"}
 	}
-	into := chi.URLParam(r, "customer_id")
+	into := pathParam(r, "customer_id")
 	if into == "" {
 		return nil, &problem{kind: notFound, detail: "no endpoint matches this path; see /openapi.yaml"}
-	}
-	if decoded, err := url.PathUnescape(into); err == nil && r.URL.RawPath != "" { // otherwise the router saw the decoded path
-		into = decoded
 	}
 	if err := rules.CheckCustomer(into); err != nil {
 		return nil, err

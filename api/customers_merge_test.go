@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
@@ -98,7 +99,7 @@ func TestGuestOrderAfterTwoMerges(t *testing.T) {
 			m.link("first", "stranger").want(410)
 			m.export("stranger").wantOmits("eve@")
 
-			var export CustomerExport
+			var export client.CustomerExport
 			m.export("third").decode(&export)
 			if len(export.Carts) != 4 || len(export.Checkouts) != 1 {
 				t.Errorf("got %d carts and %d checkouts, want 4 and 1", len(export.Carts), len(export.Checkouts))

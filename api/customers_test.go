@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/internal/testutil"
@@ -193,7 +194,7 @@ func TestStreamsOfALogin(t *testing.T) {
 	m.do("POST", cartsPath+customerCart+lineItemsPath, `{"sku":"A"}`, as("ada")...).want(200)
 	byJWT.wantEnd()
 
-	var made Ticket
+	var made client.Ticket
 	unsaved := cartsPath + m.do("GET", myCart, "", as("bob")...).cart().ID
 	m.do("POST", unsaved+ticketsPath, "", as("bob")...).want(201).decode(&made)
 	byTicket := begin(unsaved+"/events?ticket="+made.Ticket, 0)
@@ -224,7 +225,7 @@ func TestTicketStreamEndsWithItsJWT(t *testing.T) {
 			end := time.Now().Add(left).Truncate(time.Second)
 			jwt := edToken(c.customer, object{"exp": end.Add(-leeway).Unix()})
 
-			var ticket Ticket
+			var ticket client.Ticket
 			m.do("POST", c.path+ticketsPath, "", bearer(jwt)...).want(201).decode(&ticket)
 			if ticket.ExpiresAt.After(end) {
 				t.Errorf("the ticket expires %v after its JWT", ticket.ExpiresAt.Sub(end))

@@ -1,5 +1,5 @@
-// Package api serves the carts of a [cart.Service] over HTTP. The API is defined in openapi.yaml: the types and most of the
-// router are generated from that file, and the tests validate every response against it.
+// Package api serves the carts of a [cart.Service] over HTTP. The API is defined in openapi.yaml, and the tests validate
+// every response against that file. Its Go types are generated in [cartd/api/client].
 //
 // # Request path
 //
@@ -8,9 +8,10 @@
 // customer's JWT is verified, and credentials that are invalid or insufficient for the route are rejected. If there is
 // a [Forwarder], requests for carts that this node does not own are forwarded to an owner.
 //
-// The generated router calls a method of [Server]; the two most common requests, reading a cart and adding a line,
-// bypass the router. The method parses the headers and the body, using a parser that is stricter than encoding/json. It
-// passes the commands to package cart, quote or checkout, and appends the encoded result to a pooled buffer.
+// One table, in endpoints.go, has each route with its handler and its rules. The most common requests, such as reading a
+// cart and adding a line, bypass the router. A handler parses the headers and the body, using a parser that is stricter
+// than encoding/json. It passes the commands to package cart, quote or checkout, and appends the encoded result to a
+// pooled buffer.
 //
 // All errors are returned as RFC 9457 problem details. One table maps each [rules.Reason] to its HTTP status.
 //

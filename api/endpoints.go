@@ -56,43 +56,70 @@ const (
 	mcpRoute       = agentBase + "/mcp"
 )
 
-// endpoints has a row for each operation of openapi.yaml. A GET row covers HEAD too.
+// endpoints has a row for each operation of openapi.yaml, with its handler. A GET row covers HEAD too.
 var endpoints = []endpoint{
 	// Carts.
 	{
-		method: "POST", pattern: cartsRoute, audience: guests, waitsFor: theCatalog, body: jsonBody, stores: newCart,
+		method: "POST", pattern: cartsRoute, handle: (*Server).createCart,
+		audience: guests, waitsFor: theCatalog, body: jsonBody, stores: newCart,
 		fields: []newInput{added(rules.WireSelling, "adjustable").within("line_items"), added(wire.Orders, "hold_price").within("line_items")},
 	},
-	{method: "GET", pattern: cartRoute, audience: holdersOrStaff},
 	{
-		method: "PATCH", pattern: cartRoute, audience: cartHolders, body: jsonBody,
+		method: "GET", pattern: cartRoute, handle: withParam("cart_id", (*Server).getCart),
+		audience: holdersOrStaff,
+	},
+	{
+		method: "PATCH", pattern: cartRoute, handle: withParam("cart_id", (*Server).updateCart),
+		audience: cartHolders, body: jsonBody,
 		fields: []newInput{
 			added(rules.WireSelling, "shipping_address", "billing_address", "shipping_option"),
 			added(wire.Orders, "shipping_address", "billing_address").onlyAtOwner(), // older nodes reject or do not normalize some addresses
 		},
 	},
 	{
-		method: "DELETE", pattern: cartRoute, audience: holdersOrAdmin, action: eraseCart,
+		method: "DELETE", pattern: cartRoute, handle: withParam("cart_id", (*Server).eraseCart),
+		audience: holdersOrAdmin, action: eraseCart,
 		body: optionalBody, stores: nothing, ownerSince: ledgerSince,
 	},
 	{
-		method: "POST", pattern: lineItemsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		method: "POST", pattern: lineItemsRoute, handle: withParam("cart_id", (*Server).addLineItem),
+		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 		fields: []newInput{added(rules.WireSelling, "adjustable"), added(wire.Orders, "hold_price")},
 	},
-	{method: "DELETE", pattern: lineItemsRoute, audience: cartHolders},
 	{
-		method: "PATCH", pattern: lineItemRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		method: "DELETE", pattern: lineItemsRoute, handle: withParam("cart_id", (*Server).clearLineItems),
+		audience: cartHolders,
+	},
+	{
+		method: "PATCH", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).updateLineItem),
+		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 		fields: []newInput{added(rules.WireSelling, "unit_price", "adjustable"), added(wire.Orders, "hold_price")},
 	},
-	{method: "DELETE", pattern: lineItemRoute, audience: cartHolders},
-	{method: "PUT", pattern: codeRoute, audience: cartHolders, stores: pathValue},
-	{method: "DELETE", pattern: codeRoute, audience: cartHolders},
 	{
-		method: "POST", pattern: operationsRoute, audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
+		method: "DELETE", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).removeLineItem),
+		audience: cartHolders,
+	},
+	{
+		method: "PUT", pattern: codeRoute, handle: withParams("cart_id", "code", (*Server).putDiscountCode),
+		audience: cartHolders, stores: pathValue,
+	},
+	{
+		method: "DELETE", pattern: codeRoute, handle: withParams("cart_id", "code", (*Server).removeDiscountCode),
+		audience: cartHolders,
+	},
+	{
+		method: "POST", pattern: operationsRoute, handle: withParam("cart_id", (*Server).applyOperations),
+		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 		fields: []newInput{added(rules.WireSelling, "adjustable").within("operations"), added(wire.Orders, "hold_price").within("operations")},
 	},
-	{method: "GET", pattern: eventsRoute, audience: holdersOrStaff},
-	{method: "POST", pattern: ticketsRoute, audience: holdersOrStaff, priority: overload.Read},
+	{
+		method: "GET", pattern: eventsRoute, handle: (*Server).followCart,
+		audience: holdersOrStaff, response: streamedResponse,
+	},
+	{
+		method: "POST", pattern: ticketsRoute, handle: withParam("cart_id", (*Server).createTicket),
+		audience: holdersOrStaff, priority: overload.Read,
+	},
 	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: rules.WireSelling},
 	{
 		method: "POST", pattern: handoffRoute, handle: (*Server).handOffCart, audience: cartHolders, body: jsonBody,
@@ -105,8 +132,14 @@ var endpoints = []endpoint{
 	},
 
 	// Customers.
-	{method: "GET", pattern: myCartRoute, audience: customers, ofMyCart: true, since: rules.WireCustomers},
-	{method: "POST", pattern: mergeRoute, audience: customers, waitsFor: theCatalog, body: jsonBody, since: rules.WireCustomers},
+	{
+		method: "GET", pattern: myCartRoute, handle: (*Server).getMyCart,
+		audience: customers, ofMyCart: true, since: rules.WireCustomers,
+	},
+	{
+		method: "POST", pattern: mergeRoute, handle: (*Server).mergeCart,
+		audience: customers, waitsFor: theCatalog, body: jsonBody, since: rules.WireCustomers,
+	},
 	{
 		method: "POST", pattern: linkRoute, handle: (*Server).mergeCustomer, audience: storefront,
 		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
@@ -114,7 +147,8 @@ var endpoints = []endpoint{
 
 	// Checkouts.
 	{
-		method: "POST", pattern: openRoute, audience: cartHolders,
+		method: "POST", pattern: openRoute, handle: withParam("cart_id", (*Server).openCheckout),
+		audience: cartHolders,
 		waitsFor: theLedger | theShop, body: optionalBody, stores: copyOfCart, priority: overload.Opening,
 		since: rules.WireCustomers,
 		fields: []newInput{
@@ -122,12 +156,19 @@ var endpoints = []endpoint{
 			added(wire.Orders, "quote_id", "holds", "line_item_ids"),
 		},
 	},
-	{method: "GET", pattern: checkoutRoute, audience: holdersOrStaff, waitsFor: theLedger, since: rules.WireCustomers},
 	{
-		method: "POST", pattern: completeRoute, audience: storefront, waitsFor: theLedger | theShop, body: jsonBody,
+		method: "GET", pattern: checkoutRoute, handle: withParam("checkout_id", (*Server).getCheckout),
+		audience: holdersOrStaff, waitsFor: theLedger, since: rules.WireCustomers,
+	},
+	{
+		method: "POST", pattern: completeRoute, handle: withParam("checkout_id", (*Server).completeCheckout),
+		audience: storefront, waitsFor: theLedger | theShop, body: jsonBody,
 		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
 	},
-	{method: "POST", pattern: cancelRoute, audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers},
+	{
+		method: "POST", pattern: cancelRoute, handle: withParam("checkout_id", (*Server).cancelCheckout),
+		audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers,
+	},
 	{
 		method: "POST", pattern: payRoute, handle: (*Server).payCheckout, audience: cartHolders,
 		waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Payments,
@@ -165,16 +206,21 @@ var endpoints = []endpoint{
 
 	// The back office.
 	{
-		method: "GET", pattern: cartsRoute, audience: staff,
-		since: rules.WireCustomers, parameters: []newInput{added(wire.Orders, "email")},
+		method: "GET", pattern: cartsRoute, handle: (*Server).listCarts,
+		audience: staff,
+		since:    rules.WireCustomers, parameters: []newInput{added(wire.Orders, "email")},
 	},
-	{method: "GET", pattern: explanationRoute, audience: staff, since: rules.WireCustomers},
+	{
+		method: "GET", pattern: explanationRoute, handle: withParam("cart_id", (*Server).explainCart),
+		audience: staff, since: rules.WireCustomers,
+	},
 	{
 		method: "GET", pattern: obstaclesRoute, handle: (*Server).getObstacles, audience: staff,
 		waitsFor: theLedger | theShop, since: wire.Launch,
 	},
 	{
-		method: "GET", pattern: checkoutsRoute, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
+		method: "GET", pattern: checkoutsRoute, handle: (*Server).listCheckouts,
+		audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
 		parameters: []newInput{
 			added(rules.WireSelling, sellingFilters...),
 			added(wire.Orders, "payment_state"),
@@ -189,9 +235,13 @@ var endpoints = []endpoint{
 		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice, action: eraseCheckout,
 		waitsFor: theLedger, body: optionalBody, since: rules.WireSelling,
 	},
-	{method: "GET", pattern: customerRoute, audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: rules.WireCustomers},
 	{
-		method: "DELETE", pattern: customerRoute, audience: backOffice, action: eraseCustomer,
+		method: "GET", pattern: customerRoute, handle: withParam("customer_id", (*Server).exportCustomer),
+		audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: rules.WireCustomers,
+	},
+	{
+		method: "DELETE", pattern: customerRoute, handle: withParam("customer_id", (*Server).eraseCustomer),
+		audience: backOffice, action: eraseCustomer,
 		waitsFor: theLedger, body: optionalBody, stores: nothing, since: rules.WireCustomers,
 		parameters: []newInput{added(rules.WireSelling, eraseOptions)},
 	},
@@ -205,8 +255,8 @@ var endpoints = []endpoint{
 	},
 
 	// The node.
-	{method: "GET", pattern: "/readyz", handle: (*Server).GetReadiness, audience: unchecked},
-	{method: "GET", pattern: "/openapi.yaml", handle: (*Server).GetOpenAPI, audience: unchecked},
+	{method: "GET", pattern: "/readyz", handle: (*Server).getReadiness, audience: unchecked},
+	{method: "GET", pattern: "/openapi.yaml", handle: (*Server).getOpenAPI, audience: unchecked},
 }
 
 // agentEndpoints has a row for each route of UCP, which has specifications of its own. Their audience is everyone, and they need

@@ -29,6 +29,9 @@ func TestEachOperationHasOneRow(t *testing.T) {
 		if e.audience == nobody {
 			t.Errorf("%v has no audience", to)
 		}
+		if e.handle == nil {
+			t.Errorf("%v has no handler", to)
+		}
 		delete(missing, to)
 	}
 	for to := range missing {

@@ -24,8 +24,8 @@ const (
 	eraseOptions    = "erase_options" // a query parameter, or a field of the body
 )
 
-// EraseCustomer permanently erases a customer's carts and personal data.
-func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
+// eraseCustomer permanently erases a customer's carts and personal data.
+func (s *Server) eraseCustomer(w http.ResponseWriter, r *http.Request, customer string) {
 	q, err := s.customerErasure(r, customer)
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
@@ -35,7 +35,7 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 	}
 	var result privacy.Erasure
 	if err == nil {
-		result, err = s.eraseCustomer(ctx, q)
+		result, err = s.performCustomerErasure(ctx, q)
 		noteErased(w, result.Affected)
 	}
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.C
 	return q, rules.CheckCustomer(customer)
 }
 
-func (s *Server) eraseCustomer(ctx context.Context, q checkout.CustomerErasure) (result privacy.Erasure, _ error) {
+func (s *Server) performCustomerErasure(ctx context.Context, q checkout.CustomerErasure) (result privacy.Erasure, _ error) {
 	if s.checkouts != nil {
 		return s.checkouts.Privacy().EraseCustomer(ctx, q.Customer, q.Options, q.Durability)
 	}
@@ -150,8 +150,8 @@ func (s *Server) eraseCustomer(ctx context.Context, q checkout.CustomerErasure) 
 	return result, err
 }
 
-// eraseCart erases a cart and scrubs its checkouts. It tells a back end about the latter even if the cart is not found.
-func (s *Server) eraseCart(ctx context.Context, w http.ResponseWriter, q *cart.Request) (store.Reached, error) {
+// performCartErasure erases a cart and scrubs its checkouts. It tells a back end about the latter even if the cart is not found.
+func (s *Server) performCartErasure(ctx context.Context, w http.ResponseWriter, q *cart.Request) (store.Reached, error) {
 	if s.checkouts == nil {
 		return s.service.Erase(ctx, q)
 	}

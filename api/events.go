@@ -32,7 +32,7 @@ const (
 
 // cancelOnShutdown returns middleware that cancels a stream's request when running is done. The connection's own
 // context cannot be used for this: it stays alive while the node drains, so that new connections still work.
-func cancelOnShutdown(running context.Context) MiddlewareFunc {
+func cancelOnShutdown(running context.Context) middleware {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithCancel(r.Context())
@@ -43,10 +43,10 @@ func cancelOnShutdown(running context.Context) MiddlewareFunc {
 	}
 }
 
-// FollowCart streams a cart as server-sent events: first its current state, then each newer state. There can be very
+// followCart streams a cart as server-sent events: first its current state, then each newer state. There can be very
 // many streams, so a waiting stream holds neither a cart state nor a buffer.
-func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, last, err := s.parseFollowRequest(w, r, cartID)
+func (s *Server) followCart(w http.ResponseWriter, r *http.Request) {
+	q, last, err := s.parseFollowRequest(w, r, cartIDOf(r))
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -204,8 +204,8 @@ func (y *relay) stream(owner http.RoundTripper) (responded bool) {
 	}
 }
 
-// CreateTicket issues a ticket for opening a cart's event stream.
-func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
+// createTicket issues a ticket for opening a cart's event stream.
+func (s *Server) createTicket(w http.ResponseWriter, r *http.Request, cartID string) {
 	q, err := s.request(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3filter"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -28,7 +29,7 @@ func init() { openapi3filter.RegisterBodyDecoder("text/event-stream", openapi3fi
 // event is a parsed server-sent event. Comments and retry fields have no name.
 type event struct {
 	name, id, retry string
-	cart            Cart
+	cart            client.Cart
 }
 
 // events is the client side of an event stream.
@@ -219,7 +220,7 @@ func TestRejectedStreams(t *testing.T) {
 func TestTickets(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)
-	var ticket Ticket
+	var ticket client.Ticket
 	s.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
 	if left := ticket.ExpiresAt.Sub(s.now()); left <= cart.TicketTime-time.Second || left > cart.TicketTime {
 		t.Errorf("the ticket expires in %v, want cart.TicketTime", left)
@@ -270,7 +271,7 @@ func TestRelayedEvents(t *testing.T) {
 	other.do("GET", c.path+"/events", "").wantProblem(http.StatusNotFound, "cart-not-found", "")
 	other.do("GET", c.path+"/events", "", "Cart-Token", c.token, "Last-Event-ID", "x").wantProblem(http.StatusBadRequest, "malformed-request", "")
 	other.do("HEAD", c.path+"/events", "", "Cart-Token", c.token).want(http.StatusOK)
-	var ticket Ticket
+	var ticket client.Ticket
 	other.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
 	e = follow(t, url+"?ticket="+ticket.Ticket)
 	e.wantRetry()

@@ -48,6 +48,9 @@ type Guard struct {
 	Platforms []netip.Prefix
 }
 
+// middleware wraps a handler.
+type middleware = func(http.Handler) http.Handler
+
 func newClientFinder(g Guard) clientlimit.Finder {
 	return clientlimit.NewFinder(g.Proxies, g.ClientIPHeader, g.TrustedHops)
 }
@@ -58,7 +61,7 @@ const uploadFactor = 4
 
 // limitInFlight returns middleware that counts concurrent requests in n and responds with 503 if there are more than
 // maxCount. Zero means no limit. noun names the counted requests in the error message.
-func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) MiddlewareFunc {
+func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) middleware {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			defer n.Add(-1)
@@ -76,7 +79,7 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 
 // limitHandling returns middleware that limits the requests being handled to maxCount. Quotes and payments have their own
 // counts, so that one slow endpoint of the shop does not take the slots of other requests.
-func (s *Server) limitHandling(maxCount int) MiddlewareFunc {
+func (s *Server) limitHandling(maxCount int) middleware {
 	limitPlain := s.limitInFlight(new(atomic.Int64), maxCount, "requests")
 	limitQuotes := s.limitInFlight(new(atomic.Int64), maxCount, "quotes")
 	limitPayments := s.limitInFlight(new(atomic.Int64), maxCount, "payment requests")
@@ -97,7 +100,7 @@ func (s *Server) limitHandling(maxCount int) MiddlewareFunc {
 
 // rejectWhileRefused returns middleware that responds with 503 while refused returns true. Load balancers may send
 // requests to an unready node, and a client would discard its cart after a 404.
-func (s *Server) rejectWhileRefused(refused func() bool) MiddlewareFunc {
+func (s *Server) rejectWhileRefused(refused func() bool) middleware {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if refused() {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
@@ -37,7 +38,7 @@ func (m *fullShop) wantListed(path string, n int) {
 
 func (m *fullShop) wantGuest(carts, checkouts, events int) {
 	m.t.Helper()
-	var export GuestExport
+	var export client.GuestExport
 	m.do("GET", zoe, "", m.admin...).want(200).decode(&export)
 	got, want := [3]int{len(export.Carts), len(export.Checkouts), len(export.Events)}, [3]int{carts, checkouts, events}
 	if got != want {
@@ -59,7 +60,7 @@ func TestListCartsByEmail(t *testing.T) {
 	m.wantListed(search+"&state=expired", 0)
 	m.wantListed(cartsRoute+"?email=shop.example", 0)
 
-	var page CartList
+	var page client.CartList
 	m.do("GET", search, "", m.admin...).decode(&page)
 	m.do("GET", cartsRoute+"?cursor="+*page.NextCursor, "", m.admin...).want(400)
 }

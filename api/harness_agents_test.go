@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/quote"
@@ -179,7 +180,7 @@ type person struct {
 
 func (m *fullShop) claim(a *shoppingAgent) person {
 	m.t.Helper()
-	var h Handoff
+	var h client.Handoff
 	m.handOff(a.ref(), true).want(http.StatusOK).decode(&h)
 	if h.Token == nil {
 		m.t.Fatal("the claim got no token")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/testutil"
 )
@@ -162,7 +163,7 @@ func (a response) summary() string {
 		return fmt.Sprint(a.status)
 	}
 
-	var c Cart
+	var c client.Cart
 	must(0, json.Unmarshal(a.body, &c))
 	var parts []string
 	for _, l := range c.LineItems {

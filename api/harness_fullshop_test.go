@@ -14,6 +14,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
@@ -191,7 +192,7 @@ func (m *fullShop) stuck(c scene) scene {
 	return c
 }
 
-func (a response) checkout() (c Checkout) {
+func (a response) checkout() (c client.Checkout) {
 	a.t.Helper()
 	a.decode(&c)
 	return c

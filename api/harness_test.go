@@ -18,6 +18,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
@@ -126,7 +127,7 @@ func (s *shop) send(r *http.Request) response {
 }
 
 // startsWithFieldName reports whether the first word of p's detail is a JSON name, such as that of the invalid field.
-func startsWithFieldName(p Problem) bool {
+func startsWithFieldName(p client.Problem) bool {
 	word, _, _ := strings.Cut(strings.ToLower(p.Detail), " ")
 	return strings.ContainsAny(word, "_[") || len(p.Errors) > 0 && strings.HasSuffix(p.Errors[0].Pointer, "/"+word)
 }
@@ -180,7 +181,7 @@ func (a response) decode(to any) {
 	}
 }
 
-func (a response) problem() (p Problem) {
+func (a response) problem() (p client.Problem) {
 	a.t.Helper()
 	a.decode(&p)
 	return p
@@ -235,7 +236,7 @@ func (a response) wantProblem(status int, name, pointer string) {
 	}
 }
 
-func (a response) cart() (c Cart) {
+func (a response) cart() (c client.Cart) {
 	a.t.Helper()
 	a.decode(&c)
 	return c
@@ -245,13 +246,13 @@ func (a response) cart() (c Cart) {
 type created struct {
 	path  string
 	token string
-	CreatedCart
+	client.CreatedCart
 }
 
 func (s *shop) create(body string) created {
 	s.t.Helper()
 	a := s.do("POST", "/v1/carts", body).want(http.StatusCreated)
-	var c CreatedCart
+	var c client.CreatedCart
 	a.decode(&c)
 	if a.header.Get("Location") != "/v1/carts/"+c.ID || len(c.Token) != 43 {
 		s.t.Fatalf("Location %q, token %q", a.header.Get("Location"), c.Token)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/hold"
@@ -34,9 +35,9 @@ func (m *fullShop) complete(c scene, body string) response {
 
 func (m *fullShop) wantUsage(key string, sold, pending int64) {
 	m.t.Helper()
-	var got HoldUsage
+	var got client.HoldUsage
 	m.do("GET", holdsRoute+"?key="+url.QueryEscape(key), "", m.storefront...).want(200).decode(&got)
-	if want := (HoldUsage{Key: key, Sold: sold, Pending: pending}); got != want {
+	if want := (client.HoldUsage{Key: key, Sold: sold, Pending: pending}); got != want {
 		m.t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -80,7 +80,7 @@ func newConcurrencyLimiter(maxCount int, noun string, retry time.Duration, l lim
 // limitRate returns middleware that limits the request rate of each address, or of each shopper for whom a server
 // acts. Back ends are exempt. It also limits concurrency with concurrent, because slow readers and open streams hold
 // resources that other clients need.
-func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent *concurrencyLimiter) MiddlewareFunc {
+func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent *concurrencyLimiter) middleware {
 	clients := newClientFinder(g)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

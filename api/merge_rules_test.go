@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/internal/testutil"
 )
 
@@ -178,7 +179,7 @@ func TestMergeRulesOfTokens(t *testing.T) {
 	r := openRegions(t)
 	r.eachArrival(t, "two tokens", 2, func(_ *testing.T, d device, a arrivals) {
 		for _, response := range r.deliver(d, a, issue, issue) {
-			var issued IssuedToken
+			var issued client.IssuedToken
 			response.want(201).decode(&issued)
 			d.credentials = []string{"Cart-Token", issued.Token}
 			r.wantCart(d, "2A@100 OLD")

@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
+	"cartd/api/client"
 	"cartd/cart"
 )
 
@@ -179,7 +180,7 @@ func TestLogsContainNoSecrets(t *testing.T) {
 	tracer := trace.NewTracerProvider(trace.WithSyncer(spans))
 	s := open(t, option, func(o *Options, _ *cart.Options) { o.Tracer = tracer })
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
-	var ticket Ticket
+	var ticket client.Ticket
 	s.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
 
 	shops := []*shop{s}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
 	"cartd/cart/hold"
@@ -16,7 +17,7 @@ import (
 )
 
 // wantObstacles checks the codes of a cart's obstacles, and that asking for them leaves the cart as it was.
-func (m *fullShop) wantObstacles(c scene, codes ...string) (found Obstacles) {
+func (m *fullShop) wantObstacles(c scene, codes ...string) (found client.Obstacles) {
 	m.t.Helper()
 	before := m.do("GET", c.path+"/explanation", "", m.support...).want(200)
 	m.do("GET", c.path+"/obstacles", "", m.support...).want(200).wantOmits("private_metadata").decode(&found)

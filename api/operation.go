@@ -7,16 +7,16 @@ import (
 	"cartd/internal/base/wire"
 )
 
-// endpoint is a row of [endpoints]. It has everything that middleware needs to know about an operation.
+// endpoint is a row of [endpoints]. It has an operation's handler, and everything that middleware needs to know about it.
 type endpoint struct {
 	method, pattern string
-	// handle may be nil for an operation of [ServerInterface], which the generated code registers with the usual guards.
-	handle func(*Server, http.ResponseWriter, *http.Request)
+	handle          handler
 
 	audience audience
 	action   action // if not empty, each use of an API key is recorded under this name
 	waitsFor dependencies
 	body     bodyKind
+	response responseKind
 	stores   stored // what it charges to the daily quotas
 	ofMyCart bool   // it goes to the owners of the customer's cart; otherwise to those of the cart in its path, if any
 

@@ -21,7 +21,7 @@ var errShed = &problem{kind: overloaded, detail: "the node is overloaded, so not
 
 // shed returns middleware that responds with 503 to the requests that the shedder refuses. It must precede all other guards,
 // so that a refusal reads no body, verifies no JWT, and uses up no rate limit.
-func (s *Server) shed(shedder Shedder) MiddlewareFunc {
+func (s *Server) shed(shedder Shedder) middleware {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			x := exchangeOf(w)

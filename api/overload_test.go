@@ -112,10 +112,7 @@ func TestRefusalHasNoEffect(t *testing.T) {
 }
 
 // earlyShedder refuses every request, and asks its client to wait.
-type earlyShedder struct {
-	shedBelow
-	wait time.Duration
-}
+type earlyShedder struct{ wait time.Duration }
 
 func (s *earlyShedder) Decide(r overload.Request) overload.Decision {
 	if !r.Patient {

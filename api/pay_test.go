@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/checkout/payment"
 	"cartd/internal/base/wire"
@@ -157,9 +158,9 @@ func TestPayLimitsAttempts(t *testing.T) {
 	}, Guard{})
 	c := m.priced(m.guestScene())
 	for range payment.MaxAttempts {
-		var got PaymentResult
+		var got client.PaymentResult
 		node.do("POST", c.payPath(), "", c.credentials...).want(http.StatusOK).decode(&got)
-		if got.Status != PaymentResultStatusUnpaid || got.Message == nil || *got.Message != refusal {
+		if got.Status != client.PaymentResultStatusUnpaid || got.Message == nil || *got.Message != refusal {
 			t.Fatalf("got %+v", got)
 		}
 	}

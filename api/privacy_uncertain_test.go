@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartd/api/client"
 )
 
 func TestSharedCartWithoutAnEmailIsUncertain(t *testing.T) {
@@ -71,7 +73,7 @@ func TestErasureOfAnEarlierCheckout(t *testing.T) {
 			second := m.openWithDetails(c, `{"email":"zoe@shop.example","billing_address":null,"shipping_address":`+home+`}`)
 
 			var export struct {
-				Checkouts   []Checkout
+				Checkouts   []client.Checkout
 				Uncertain   []string `json:"uncertain_checkout_ids"`
 				SameAddress []string `json:"same_address_checkout_ids"`
 			}

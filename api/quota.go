@@ -16,7 +16,7 @@ const day = 24 * time.Hour
 
 // limitWrites returns middleware that enforces the daily quotas on new carts and stored bytes, for all callers except
 // back ends. It must run after bufferBody.
-func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
+func (s *Server) limitWrites(g Guard, counters limitCounters) middleware {
 	carts, space := clientlimit.NewQuota(g.DailyCarts, day), clientlimit.NewQuota(g.DailyBytes, day)
 	clients := newClientFinder(g)
 	warning := rate.Sometimes{Interval: time.Minute}

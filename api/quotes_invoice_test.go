@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
@@ -33,7 +34,7 @@ func TestQuotedPricesSpareGiftsAndWithdrawnProducts(t *testing.T) {
 	c.seen = m.add(c, `{"sku":"GIFT","unit_price":`+eur(0)+`}`, m.storefront...)
 	m.sell(map[string]int64{"A": 100})
 	m.quoteWith(func(v *rules.View) (quote.Response, error) {
-		var request Cart
+		var request client.Cart
 		err := json.Unmarshal(QuoteRequestCartJSON(v), &request)
 		prices := make(map[rules.LineID]int64)
 		for _, l := range request.LineItems {

@@ -54,7 +54,7 @@ const (
 
 // forward returns middleware that forwards a request to an owner of its cart. It calls the next handler if this node is
 // an owner or no owner responds.
-func (s *Server) forward(kind responseKind) MiddlewareFunc {
+func (s *Server) forward(kind responseKind) middleware {
 	stream := kind == streamedResponse
 	try := (*relay).try
 	if stream {

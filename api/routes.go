@@ -7,16 +7,16 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/go-chi/chi/v5"
-	"github.com/go-chi/chi/v5/middleware"
+	chimiddleware "github.com/go-chi/chi/v5/middleware"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/api/client"
 	"cartd/api/ucp"
 	"cartd/cart"
 	"cartd/cart/checkout"
@@ -80,7 +80,7 @@ type Options struct {
 	Tracer trace.TracerProvider
 }
 
-// Server implements the generated [ServerInterface]. Use [New] to create a handler.
+// Server has the state that the handlers share. Use [New] to create one.
 type Server struct {
 	service    *cart.Service
 	checkouts  *checkout.Service
@@ -101,8 +101,6 @@ type Server struct {
 	payers   *payers
 	agents   *ucp.Service
 }
-
-var _ ServerInterface = (*Server)(nil)
 
 //go:embed openapi.yaml
 var document []byte
@@ -133,7 +131,7 @@ func New(o Options) http.Handler {
 		front = append(front, crossOrigin(o.Guard.Origins))
 	}
 	mux := chi.NewRouter()
-	mux.Use(trackRequest, middleware.GetHead)
+	mux.Use(trackRequest, chimiddleware.GetHead)
 	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, &problem{kind: notFound, detail: "no endpoint matches this path; see /openapi.yaml"})
 	})
@@ -151,45 +149,35 @@ func New(o Options) http.Handler {
 	})
 	counters := newLimitCounters(o.Metrics)
 	direct, streams := s.guards(o, counters)
-	HandlerWithOptions(s, ChiServerOptions{
-		BaseRouter: mux.With(direct...),
-		ErrorHandlerFunc: func(w http.ResponseWriter, r *http.Request, err error) {
-			s.fail(w, r, &problem{kind: malformedRequest, detail: err.Error()})
-		},
-	})
-	s.addRoutes(mux, direct)
+	s.addRoutes(mux, direct, streams)
 	if s.agents != nil {
 		s.addAgentRoutes(mux, direct, o.Guard, counters)
 	}
-	mux.With(streams...).Get(eventsRoute, func(w http.ResponseWriter, r *http.Request) {
-		s.FollowCart(w, r, cartIDOf(r))
-	})
 	s.observer.registerRoutes(mux)
 	return front.Handler(shortcut(
-		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.GetCart(w, r, cartIDOf(r)) }),
-		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.AddLineItem(w, r, cartIDOf(r)) }),
+		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.getCart(w, r, cartIDOf(r)) }),
+		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.addLineItem(w, r, cartIDOf(r)) }),
 		direct.HandlerFunc(s.getAvailability),
 		mux,
 	))
 }
 
-// addRoutes registers the [endpoints] that name their handlers.
-func (s *Server) addRoutes(mux chi.Router, guards chi.Middlewares) {
+// addRoutes registers the [endpoints], each behind the guards for its kind of response.
+func (s *Server) addRoutes(mux chi.Router, direct, streams chi.Middlewares) {
 	for _, e := range endpoints {
-		if e.handle == nil {
-			continue
+		guards := direct
+		switch {
+		case e.audience == unchecked:
+			guards = nil
+		case e.response == streamedResponse:
+			guards = streams
 		}
-		router := mux
-		if e.audience != unchecked {
-			router = mux.With(guards...)
-		}
-		router.MethodFunc(e.method, e.pattern, func(w http.ResponseWriter, r *http.Request) { e.handle(s, w, r) })
+		mux.With(guards...).MethodFunc(e.method, e.pattern, func(w http.ResponseWriter, r *http.Request) { e.handle(s, w, r) })
 	}
 }
 
 // shortcut dispatches the most common requests directly: reading a cart, adding a line, and asking for availability. This
-// avoids the router's allocations and the reflection in the generated parameter binding. All other requests go to
-// others.
+// avoids the router's allocations. All other requests go to others.
 func shortcut(read, add, availability, others http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path, ofCart := strings.CutPrefix(r.URL.Path, cartsPath)
@@ -212,23 +200,6 @@ func shortcut(read, add, availability, others http.Handler) http.Handler {
 	})
 }
 
-// cartIDOf returns the cart ID in r's path, or "" if there is none.
-func cartIDOf(r *http.Request) CartID {
-	escaped := r.URL.RawPath != ""
-	path := r.URL.Path
-	if escaped {
-		path = r.URL.RawPath
-	}
-	path, _ = strings.CutPrefix(path, cartsPath)
-	id, _, _ := strings.Cut(path, "/")
-	if escaped {
-		if decoded, err := url.PathUnescape(id); err == nil {
-			return decoded
-		}
-	}
-	return id
-}
-
 // allowedMethods returns the value of the Allow header for path, or "" if no route matches it.
 func allowedMethods(mux *chi.Mux, path string) string {
 	var methods []string
@@ -244,22 +215,22 @@ func allowedMethods(mux *chi.Mux, path string) string {
 	return strings.Join(methods, ", ")
 }
 
-// GetOpenAPI serves the OpenAPI document from which this package is generated.
-func (s *Server) GetOpenAPI(w http.ResponseWriter, _ *http.Request) {
+// getOpenAPI serves the OpenAPI document.
+func (s *Server) getOpenAPI(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/yaml")
 	w.Header().Set("Cache-Control", "no-cache")
 	w.Write(document)
 }
 
-// GetReadiness reports whether load balancers should send requests to this node.
-func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
+// getReadiness reports whether load balancers should send requests to this node.
+func (s *Server) getReadiness(w http.ResponseWriter, r *http.Request) {
 	if !s.ready() {
 		s.fail(w, r, &problem{kind: notReady, detail: "the node is starting, stopping or unable to acknowledge writes; send requests to another node; /readyz on its admin address shows the exact cause"})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(Readiness{Status: ReadinessStatusOk}) // an error means that the client disconnected
+	_ = json.NewEncoder(w).Encode(client.Readiness{Status: client.ReadinessStatusOk}) // an error means that the client disconnected
 }
 
 // isVisibleASCII reports whether s consists of 1 to limit visible ASCII characters.

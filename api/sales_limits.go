@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"cartd/api/client"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
@@ -22,7 +23,7 @@ func (s *Server) listSalesLimits(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, r, http.StatusOK, body)
 }
 
-func (s *Server) salesLimits(r *http.Request) (*SalesLimitList, error) {
+func (s *Server) salesLimits(r *http.Request) (*client.SalesLimitList, error) {
 	q, err := s.limitsQueryOf(r)
 	if err != nil {
 		return nil, err
@@ -30,7 +31,7 @@ func (s *Server) salesLimits(r *http.Request) (*SalesLimitList, error) {
 	if s.checkouts == nil {
 		return nil, errNoLedger
 	}
-	list := &SalesLimitList{Items: []SalesLimit{}, CatalogEndpoint: s.service.HasLiveCatalog()}
+	list := &client.SalesLimitList{Items: []client.SalesLimit{}, CatalogEndpoint: s.service.HasLiveCatalog()}
 	if len(q.skus) == 0 {
 		q.skus, list.NextCursor = s.limitedSKUs(q.after, q.limit)
 	}
@@ -46,7 +47,7 @@ func (s *Server) salesLimits(r *http.Request) (*SalesLimitList, error) {
 			return nil, errLimitsUnanswered
 		}
 		usage := usages[q.skus[i]]
-		item := SalesLimit{SKU: q.skus[i], Sold: usage.Sold, Pending: usage.Pending}
+		item := client.SalesLimit{SKU: q.skus[i], Sold: usage.Sold, Pending: usage.Pending}
 		if p.Limited {
 			item.Limit = new(p.SalesLimit)
 			item.Left = new(max(p.SalesLimit-usage.Sold-usage.Pending, 0))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/hold"
 	"cartd/cart/quote"
@@ -117,7 +118,7 @@ func TestOwnHoldsStandInForALimit(t *testing.T) {
 					a := m.do("POST", c.path+lineItemsPath, fmt.Sprintf(item, quantity, currency), m.storefront...).want(200)
 					c.LineItems, c.seen = a.cart().LineItems, a.header.Get("Cart-Context")
 				}
-				slices.SortFunc(c.LineItems, func(a, b LineItem) int { return cmp.Compare(a.Quantity, b.Quantity) })
+				slices.SortFunc(c.LineItems, func(a, b client.LineItem) int { return cmp.Compare(a.Quantity, b.Quantity) })
 
 				var holds []string
 				summed := int64(5)
@@ -223,7 +224,7 @@ func TestListSalesLimits(t *testing.T) {
 	m.pay(m.guestScene()).want(201)
 	m.pay(m.guestScene()).want(201)
 
-	var page SalesLimitList
+	var page client.SalesLimitList
 	list("?limit=1").want(200).wantContains(`[{"left":6,"limit":9,"pending":2,"sku":"A","sold":1}]`).decode(&page)
 	list("?limit=1&cursor="+*page.NextCursor).wantContains(`[{"left":2,"limit":2,"pending":0,"sku":"DRAFT","sold":0}]`, `"next_cursor":null`)
 	m.limit(2)

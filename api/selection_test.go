@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -43,7 +44,7 @@ func (s *shop) askQuote(c scene, body string, headers ...string) response {
 	return s.do("POST", c.path+"/quote", body, slices.Concat(c.credentials, headers)...)
 }
 
-func (a response) quotedCart() (c QuotedCart) {
+func (a response) quotedCart() (c client.QuotedCart) {
 	a.t.Helper()
 	a.want(200).decode(&c)
 	return c

@@ -60,7 +60,7 @@ func TestBackEndRepricesALine(t *testing.T) {
 func TestFurtherTokens(t *testing.T) {
 	m := openFullShop(t)
 	c, other := m.cartScene(), m.cartScene()
-	var issued IssuedToken
+	var issued client.IssuedToken
 	m.do("POST", c.path+"/tokens", "", m.storefront...).want(201).decode(&issued)
 	m.do("GET", other.path, "", "Cart-Token", issued.Token).want(404)
 	m.advance(time.Until(issued.ExpiresAt) - time.Hour)
@@ -104,7 +104,7 @@ func TestSecondCardAfterADecline(t *testing.T) {
 	path := checkoutsRoute + "/" + c.checkout
 	rival := m.openWith(c, `{"adjustments":[{"type":"fee","label":"Wrap","amount":`+eur(1)+`}]}`, m.storefront...).want(201).header.Get("Location")
 	post := func(path, body string) response { return m.do("POST", path, body, m.storefront...) }
-	var first, second PaymentAttempt
+	var first, second client.PaymentAttempt
 	post(path+"/payments", "").want(201).wantContains(`"attempt":1,"state":"pending"`, `"total":`+eur(1400)).decode(&first)
 	m.do("PATCH", path+"/payments/1", `{"reference":"pi_1"}`, m.storefront...).want(200)
 	post(path+"/payments", "").want(200).wantContains(first.IdempotencyKey, `"reference":"pi_1"`)
@@ -161,7 +161,7 @@ func TestCheckoutFilters(t *testing.T) {
 	} {
 		var got []int
 		for cursor := new(""); cursor != nil; {
-			var page CheckoutList
+			var page client.CheckoutList
 			m.do("GET", checkoutsRoute+"?limit=1&"+filter+"&cursor="+*cursor, "", m.admin...).want(200).decode(&page)
 			for _, c := range page.Checkouts {
 				got = append(got, slices.IndexFunc(all, func(s scene) bool { return s.checkout == c.ID }))

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/api/client"
 	"cartd/cart/checkout/payment"
 )
 
@@ -39,7 +40,7 @@ func TestListTasks(t *testing.T) {
 	first := oweRefund()
 	second := oweRefund()
 
-	var page TaskList
+	var page client.TaskList
 	list("?kind=refund_owed&limit=1").want(http.StatusOK).
 		wantContains(first, `"attempt":1,"reference":"cs_1"`, `"counts":{"refund_owed":2}`).wantOmits(second).decode(&page)
 	list("?kind=refund_owed&limit=1&cursor="+*page.NextCursor).wantContains(second, `"next_cursor":null`).wantOmits(first)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/internal/testutil"
 )
@@ -355,12 +356,12 @@ func (w *walk) checkResponse(c call) {
 		return
 	}
 	var shown struct {
-		Cart
+		client.Cart
 		Token   string
-		Within  *Cart `json:"cart"`
-		Results []OperationResult
-		Report  MergeReport `json:"merge_report"`
-		Quote   Quote
+		Within  *client.Cart `json:"cart"`
+		Results []client.OperationResult
+		Report  client.MergeReport `json:"merge_report"`
+		Quote   client.Quote
 	}
 	decoder := json.NewDecoder(bytes.NewReader(a.body))
 	decoder.DisallowUnknownFields()
@@ -394,7 +395,7 @@ func (w *walk) checkEvents(c call) {
 }
 
 // checkCart checks that a cart's totals match its lines, and that ETags and bodies correspond one to one.
-func (w *walk) checkCart(c Cart, tag string) {
+func (w *walk) checkCart(c client.Cart, tag string) {
 	text, _ := json.Marshal(c)
 	body := string(text)
 	var units, sum int64

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
 	"cartd/internal/testutil/fakecart"
@@ -39,7 +39,7 @@ type regional struct {
 func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	recorded := httptest.NewRecorder()
 	r.server.ServeHTTP(recorded, q)
-	var c api.Cart
+	var c client.Cart
 	_ = json.Unmarshal(recorded.Body.Bytes(), &c)
 	r.mu.Lock()
 	defer r.mu.Unlock()

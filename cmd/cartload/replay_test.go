@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
 	"cartd/internal/testutil/fakecart"
@@ -121,9 +121,9 @@ func TestVerifierCatches(t *testing.T) {
 		{
 			"a removed line is resurrected",
 			func(f *fakecart.Server) {
-				f.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) {
+				f.Show = func(_ int, _ *fakecart.Cart, c *client.Cart) {
 					if len(c.LineItems) == 2 {
-						c.LineItems = append(c.LineItems, api.LineItem{SKU: "C", Quantity: 5})
+						c.LineItems = append(c.LineItems, client.LineItem{SKU: "C", Quantity: 5})
 					}
 				}
 			},
@@ -131,7 +131,9 @@ func TestVerifierCatches(t *testing.T) {
 		},
 		{
 			"a total is wrong",
-			func(f *fakecart.Server) { f.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) { c.Subtotal.Amount++ } },
+			func(f *fakecart.Server) {
+				f.Show = func(_ int, _ *fakecart.Cart, c *client.Cart) { c.Subtotal.Amount++ }
+			},
 			"subtotal GBP 24.51, expected GBP 24.50",
 		},
 		{
@@ -259,7 +261,7 @@ func TestEveryTargetIsReadBack(t *testing.T) {
 		}
 		rec := httptest.NewRecorder()
 		fake.ServeHTTP(rec, r)
-		var c api.Cart
+		var c client.Cart
 		_ = json.Unmarshal(rec.Body.Bytes(), &c)
 		c.LineItems = c.LineItems[:1]
 		stale.Store(c.ID, true)
@@ -279,7 +281,7 @@ func TestEveryTargetIsReadBack(t *testing.T) {
 
 func TestOnlyTheFirstMismatchesAreReported(t *testing.T) {
 	fake, url := startFake(t)
-	fake.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) { c.TotalQuantity++ }
+	fake.Show = func(_ int, _ *fakecart.Cart, c *client.Cart) { c.TotalQuantity++ }
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(30), "--target", url)
 	if code != exitWrong || rep.Mismatches != 30 || len(rep.FirstMismatches) != 20 {
 		t.Errorf("exit code %d: %s", code, printed)

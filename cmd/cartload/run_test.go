@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
 	"cartd/internal/testutil"
@@ -53,7 +53,7 @@ func (c *recordingServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cart-Context", fmt.Sprint("context-", n))
 	if r.URL.Path == "/v1/carts" {
 		w.WriteHeader(http.StatusCreated)
-		_ = json.NewEncoder(w).Encode(api.CreatedCart{ID: fmt.Sprint("cart-", n), Token: fmt.Sprint("token-", n)})
+		_ = json.NewEncoder(w).Encode(client.CreatedCart{ID: fmt.Sprint("cart-", n), Token: fmt.Sprint("token-", n)})
 	}
 }
 

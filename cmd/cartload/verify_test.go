@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/sqlite"
 	"cartd/internal/cartload/result"
@@ -96,10 +97,10 @@ func (f *corruptingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // note inspects a write and may pick it for corruption.
 func (f *corruptingHandler) note(path string, body []byte) {
 	f.writes++
-	var batch api.OperationBatch
+	var batch client.OperationBatch
 	if cart, isAdd := strings.CutSuffix(path, "/line-items"); isAdd {
 		path = cart + "/operations"
-		o := api.Operation{Type: api.OperationTypeAdd}
+		o := client.Operation{Type: client.OperationTypeAdd}
 		_ = json.Unmarshal(body, &o) // the body has no type, so Type stays add
 		batch.Operations = append(batch.Operations, o)
 	} else {
@@ -114,10 +115,10 @@ func (f *corruptingHandler) note(path string, body []byte) {
 		}
 		once, shared := strings.HasPrefix(*o.SKU, "ONCE-"), strings.HasPrefix(*o.SKU, "SHARED-")
 		switch {
-		case once && o.Type == api.OperationTypeAdd:
+		case once && o.Type == client.OperationTypeAdd:
 			f.units[*o.SKU] = *o.Quantity
 		case f.writes < f.after:
-		case once && o.Type == api.OperationTypeRemove && f.undone == nil:
+		case once && o.Type == client.OperationTypeRemove && f.undone == nil:
 			f.undone = spoil("add", f.units[*o.SKU])
 		case shared && f.lost == nil:
 			f.lost = spoil("decrement", *o.Quantity)

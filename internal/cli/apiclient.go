@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/httppool"
 	"cartd/internal/base/retry"
 	"cartd/internal/keyfile"
@@ -142,7 +142,7 @@ func (c *apiClient) describeFailure(response apiResponse) string {
 	if to := response.header.Get("Location"); to != "" {
 		return fmt.Sprintf("%s redirects to %s: correct --url", c.url, to)
 	}
-	var p api.Problem
+	var p client.Problem
 	if json.Unmarshal(response.body, &p) != nil || p.Type == "" {
 		return fmt.Sprintf("%s responded with %d %s, which is not from the cartd API; is --url a node's --listen address?",
 			c.url, response.status, http.StatusText(response.status))

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 func TestCartsListReportsIncompleteList(t *testing.T) {
@@ -46,7 +46,7 @@ func TestOutputEscapesControlCharacters(t *testing.T) {
 
 func TestInMajorUnits(t *testing.T) {
 	for currency, want := range map[string]string{"EUR": "0.05 EUR", "JPY": "5 JPY", "KWD": "0.005 KWD"} {
-		if got := inMajorUnits(api.Money{Amount: 5, Currency: currency}); got != want {
+		if got := inMajorUnits(client.Money{Amount: 5, Currency: currency}); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 )
 
@@ -48,15 +48,15 @@ func cartsListCommand(environ []string) *cobra.Command {
 const cartStates = "active, merged or expired"
 
 func parseCartState(text string) (string, error) {
-	switch api.CartState(text) {
-	case api.CartStateActive, api.CartStateMerged, api.CartStateExpired:
+	switch client.CartState(text) {
+	case client.CartStateActive, client.CartStateMerged, client.CartStateExpired:
 		return text, nil
 	}
 	return "", errors.New("must be " + cartStates)
 }
 
 // printCartRow prints one cart as a table row, preceded by the header if first is set.
-func printCartRow(w io.Writer, c *api.Cart, first bool) error {
+func printCartRow(w io.Writer, c *client.Cart, first bool) error {
 	const row = "%-22s  %-7s  %-19s  %5v  %5v  %14s  %s\n"
 	if first {
 		fmt.Fprintf(w, row, "CART", "STATE", "UPDATED (UTC)", "LINES", "UNITS", "SUBTOTAL", "CUSTOMER")
@@ -121,7 +121,7 @@ func withIDArg(kind string, cmd *cobra.Command) *cobra.Command {
 }
 
 func printExplanation(to io.Writer, encoded json.RawMessage) error {
-	var explanation api.Explanation
+	var explanation client.Explanation
 	if err := json.Unmarshal(encoded, &explanation); err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func printExplanation(to io.Writer, encoded json.RawMessage) error {
 	return w.Flush()
 }
 
-func printCartFacts(w io.Writer, c *api.Cart) {
+func printCartFacts(w io.Writer, c *client.Cart) {
 	printFact(w, "cart", c.ID)
 	printFact(w, "state", string(c.State))
 	printFact(w, "customer", orEmpty(c.CustomerID))
@@ -179,7 +179,7 @@ func printFact(w io.Writer, name, value string) {
 }
 
 // lineDetails formats a line's options, title and unit price, for printing after its SKU.
-func lineDetails(line api.LineItem) (text string) {
+func lineDetails(line client.LineItem) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(line.Options)) {
 		text += " " + name + "=" + line.Options[name]
 	}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/sampleshop"
 	"cartd/internal/testutil/filetest"
 )
@@ -86,7 +86,7 @@ func TestPaymentURLIsValidated(t *testing.T) {
 }
 
 func TestManagedAttemptsAreMarked(t *testing.T) {
-	p := api.Payment{Attempt: 2, State: api.PaymentStatePending}
+	p := client.Payment{Attempt: 2, State: client.PaymentStatePending}
 	if got := describeAttempt(p); got != "attempt 2, pending" {
 		t.Errorf("a back end's attempt: got %q", got)
 	}

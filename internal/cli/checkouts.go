@@ -18,7 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/base/program"
 )
@@ -88,11 +88,11 @@ func parseCartID(id string) (string, error) {
 const checkoutStates = "open, completed, cancelled or expired"
 
 func parseCheckoutState(text string) (string, error) {
-	switch api.CheckoutState(text) {
-	case api.CheckoutStateOpen, api.CheckoutStateCompleted, api.CheckoutStateCancelled, api.CheckoutStateExpired:
+	switch client.CheckoutState(text) {
+	case client.CheckoutStateOpen, client.CheckoutStateCompleted, client.CheckoutStateCancelled, client.CheckoutStateExpired:
 		return text, nil
 	case "canceled":
-		return string(api.CheckoutStateCancelled), nil
+		return string(client.CheckoutStateCancelled), nil
 	}
 	return "", errors.New("must be " + checkoutStates)
 }
@@ -100,17 +100,17 @@ func parseCheckoutState(text string) (string, error) {
 const paymentStates = "pending, completed, failed, cancelled or expired"
 
 func parsePaymentState(text string) (string, error) {
-	switch api.PaymentState(text) {
-	case api.PaymentStatePending, api.PaymentStateCompleted, api.PaymentStateFailed, api.PaymentStateCancelled, api.PaymentStateExpired:
+	switch client.PaymentState(text) {
+	case client.PaymentStatePending, client.PaymentStateCompleted, client.PaymentStateFailed, client.PaymentStateCancelled, client.PaymentStateExpired:
 		return text, nil
 	case "canceled":
-		return string(api.PaymentStateCancelled), nil
+		return string(client.PaymentStateCancelled), nil
 	}
 	return "", errors.New("must be " + paymentStates)
 }
 
 // printCheckoutRow prints one checkout as a table row, preceded by the header if first is set.
-func printCheckoutRow(w io.Writer, c *api.Checkout, first bool) error {
+func printCheckoutRow(w io.Writer, c *client.Checkout, first bool) error {
 	const row = "%-22s  %-9s  %-19s  %-19s  %14s  %-9s  %-16s  %s\n"
 	if first {
 		fmt.Fprintf(w, row, "CHECKOUT", "STATE", "OPENED (UTC)", "COMPLETED (UTC)", "TOTAL", "PAYMENT", "ORDER", "CUSTOMER")
@@ -129,14 +129,14 @@ func printCheckoutRow(w io.Writer, c *api.Checkout, first bool) error {
 
 // printCheckoutRecord prints one checkout as a CSV record, preceded by the header if first is set. The subtotal and the
 // four types of adjustments add up to the total. Included tax is part of the other amounts.
-func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
+func printCheckoutRecord(w io.Writer, c *client.Checkout, first bool) error {
 	currency := c.Subtotal.Currency
-	added := make(map[api.AdjustmentType]int64)
+	added := make(map[client.AdjustmentType]int64)
 	var includedTax int64
 	for _, a := range c.Adjustments {
 		if !orEmpty(a.Included) {
 			added[a.Type] += a.Amount.Amount
-		} else if a.Type == api.AdjustmentTypeTax {
+		} else if a.Type == client.AdjustmentTypeTax {
 			includedTax += a.Amount.Amount
 		}
 	}
@@ -160,10 +160,10 @@ func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
 		{"completed_utc", timeCell(c.CompletedAt)},
 		{"currency", textCell(currency)},
 		{"subtotal", decimalAmount(c.Subtotal.Amount, currency)},
-		{"discount", decimalAmount(added[api.AdjustmentTypeDiscount], currency)},
-		{"shipping", decimalAmount(added[api.AdjustmentTypeShipping], currency)},
-		{"tax", decimalAmount(added[api.AdjustmentTypeTax], currency)},
-		{"fee", decimalAmount(added[api.AdjustmentTypeFee], currency)},
+		{"discount", decimalAmount(added[client.AdjustmentTypeDiscount], currency)},
+		{"shipping", decimalAmount(added[client.AdjustmentTypeShipping], currency)},
+		{"tax", decimalAmount(added[client.AdjustmentTypeTax], currency)},
+		{"fee", decimalAmount(added[client.AdjustmentTypeFee], currency)},
 		{"total", total},
 		{"included_tax", decimalAmount(includedTax, currency)},
 		{"payment_attempt", attempt},
@@ -220,7 +220,7 @@ func checkoutsShowCommand(environ []string) *cobra.Command {
 		if asJSON {
 			return printJSON(cmd.OutOrStdout(), encoded, "  ")
 		}
-		var checkout api.Checkout
+		var checkout client.Checkout
 		if err := json.Unmarshal(encoded, &checkout); err != nil {
 			return err
 		}
@@ -238,7 +238,7 @@ func checkoutsShowCommand(environ []string) *cobra.Command {
 	return withIDArg("checkout", cmd)
 }
 
-func printCheckoutFacts(w io.Writer, c *api.Checkout) {
+func printCheckoutFacts(w io.Writer, c *client.Checkout) {
 	printFact(w, "checkout", c.ID)
 	printFact(w, "state", string(c.State))
 	printFact(w, "sold by", orEmpty(c.SoldBy))
@@ -276,8 +276,8 @@ func printCheckoutFacts(w io.Writer, c *api.Checkout) {
 }
 
 // describeAttempt returns the number and state of an attempt, and marks one that the payment endpoint created.
-func describeAttempt(p api.Payment) string {
-	notCreated := orEmpty(p.Managed) && p.State == api.PaymentStateFailed && p.Reference == nil
+func describeAttempt(p client.Payment) string {
+	notCreated := orEmpty(p.Managed) && p.State == client.PaymentStateFailed && p.Reference == nil
 	if notCreated {
 		return fmt.Sprintf("attempt %d, not created because the payment endpoint failed or refused", p.Attempt)
 	}
@@ -289,8 +289,8 @@ func describeAttempt(p api.Payment) string {
 }
 
 // printReceipt prints the lines, adjustments and total, with the amounts in a column on the left.
-func printReceipt(w io.Writer, c *api.Checkout) {
-	row := func(amount *api.Money, text string) {
+func printReceipt(w io.Writer, c *client.Checkout) {
+	row := func(amount *client.Money, text string) {
 		cell := "-"
 		if amount != nil {
 			cell = inMajorUnits(*amount)
@@ -315,7 +315,7 @@ func printReceipt(w io.Writer, c *api.Checkout) {
 	row(c.Total, "total")
 }
 
-func addressLine(a *api.Address) string {
+func addressLine(a *client.Address) string {
 	if a == nil {
 		return ""
 	}
@@ -366,7 +366,7 @@ func eraseCheckout(cmd *cobra.Command, c *apiClient, id, query string) error {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
 
-	var remains api.Checkout
+	var remains client.Checkout
 	if err := json.Unmarshal(response.body, &remains); err != nil {
 		return fmt.Errorf("the erasure was not confirmed: the response of %s is not from the cartd API: %w", c.url, err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 const (
@@ -89,9 +89,9 @@ reference  pi_1
 }
 
 func TestCSVCountry(t *testing.T) {
-	billing := &api.Address{Country: "AT"}
-	for want, checkout := range map[string]*api.Checkout{
-		",DE\n": {BillingAddress: billing, ShippingAddress: &api.Address{Country: "DE"}},
+	billing := &client.Address{Country: "AT"}
+	for want, checkout := range map[string]*client.Checkout{
+		",DE\n": {BillingAddress: billing, ShippingAddress: &client.Address{Country: "DE"}},
 		",AT\n": {BillingAddress: billing},
 		",FR\n": {Country: new("FR")},
 	} {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/base/program"
 )
@@ -61,7 +61,7 @@ func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 		return err
 	}
 	warnOfLaterIDs(cmd.ErrOrStderr(), header)
-	var data api.CustomerExport
+	var data client.CustomerExport
 	if json.Unmarshal(export, &data) == nil {
 		warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
 	}
@@ -80,14 +80,14 @@ type customerPreview struct {
 // preview shows what the erasure leaves alone or endangers. It asks no question, because a script may inherit a terminal. It
 // fails only in a dry run, because data that cannot be exported must still be erased.
 func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) (customerPreview, error) {
-	var data api.CustomerExport
+	var data client.CustomerExport
 	header, err := c.getWithHeader(cmd.Context(), customerPath(id), &data)
 	if err != nil && !e.dryRun {
 		fmt.Fprintln(cmd.ErrOrStderr(), "cannot check for undelivered orders:", err)
 		return customerPreview{withOptions: []string{"the node's log of this erasure has the ids"}}, nil
 	}
 	if err == nil && e.dryRun {
-		err = printMatches(cmd.OutOrStdout(), &api.GuestExport{Carts: data.Carts, Checkouts: data.Checkouts})
+		err = printMatches(cmd.OutOrStdout(), &client.GuestExport{Carts: data.Carts, Checkouts: data.Checkouts})
 	}
 	if err != nil {
 		return customerPreview{}, err

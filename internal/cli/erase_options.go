@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 const eraseOptionsFlag = "erase-options"
@@ -32,9 +32,9 @@ func eraseCommand(environ []string, cmd *cobra.Command, do func(cmd *cobra.Comma
 }
 
 // idsWithOptions returns the ids of the checkouts that have line options.
-func idsWithOptions(checkouts ...api.Checkout) (ids []string) {
+func idsWithOptions(checkouts ...client.Checkout) (ids []string) {
 	for _, c := range checkouts {
-		if slices.ContainsFunc(c.LineItems, func(l api.LineItem) bool { return len(l.Options) > 0 }) {
+		if slices.ContainsFunc(c.LineItems, func(l client.LineItem) bool { return len(l.Options) > 0 }) {
 			ids = append(ids, c.ID)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/program"
 )
 
@@ -109,7 +109,7 @@ func checkAllSearched(w io.Writer, header http.Header) error {
 type guestSearch struct {
 	header  http.Header
 	export  json.RawMessage
-	matches *api.GuestExport // nil if there are none
+	matches *client.GuestExport // nil if there are none
 }
 
 // review fetches a guest's export and shows the matches on standard error.
@@ -118,7 +118,7 @@ func review(cmd *cobra.Command, c *apiClient, email string) (found guestSearch, 
 	if err != nil {
 		return guestSearch{}, err
 	}
-	matches := new(api.GuestExport)
+	matches := new(client.GuestExport)
 	if err := json.Unmarshal(found.export, matches); err != nil {
 		return guestSearch{}, err
 	}
@@ -146,10 +146,10 @@ func (g *guestCommands) confirm(cmd *cobra.Command, question string) error {
 }
 
 // printMatches prints a row for each match. Postal addresses help to tell whether all of them are one person's.
-func printMatches(to io.Writer, matches *api.GuestExport) error {
+func printMatches(to io.Writer, matches *client.GuestExport) error {
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "MATCH\tID\tSTATE\tTIME (UTC)\tADDRESS")
-	row := func(kind, id, state string, at time.Time, address *api.Address) {
+	row := func(kind, id, state string, at time.Time, address *client.Address) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", kind, id, state, timeCell(&at), printable(cmp.Or(addressLine(address), "-")))
 	}
 	for _, c := range matches.Carts {
@@ -157,7 +157,7 @@ func printMatches(to io.Writer, matches *api.GuestExport) error {
 	}
 	for _, c := range matches.Checkouts {
 		state := string(c.State)
-		if orEmpty(c.Payment).State == api.PaymentStatePending {
+		if orEmpty(c.Payment).State == client.PaymentStatePending {
 			state += ", payment pending"
 		}
 		row("checkout", c.ID, state, c.CreatedAt, cmp.Or(c.ShippingAddress, c.BillingAddress))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 func holdsCommand(environ []string) *cobra.Command {
@@ -35,7 +35,7 @@ func holdsShowCommand(environ []string) *cobra.Command {
 		if asJSON {
 			return printJSON(cmd.OutOrStdout(), encoded, "  ")
 		}
-		var usage api.HoldUsage
+		var usage client.HoldUsage
 		if err := json.Unmarshal(encoded, &usage); err != nil {
 			return err
 		}

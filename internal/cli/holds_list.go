@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/internal/base/program"
 )
@@ -52,10 +52,10 @@ func holdsListCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-func fetchSalesLimits(ctx context.Context, c *apiClient, skus []string, currency string) (all []api.SalesLimit, _ error) {
+func fetchSalesLimits(ctx context.Context, c *apiClient, skus []string, currency string) (all []client.SalesLimit, _ error) {
 	query := url.Values{"sku": skus, "currency": {currency}, "limit": {strconv.Itoa(cart.MaxPage)}}
 	for {
-		var page api.SalesLimitList
+		var page client.SalesLimitList
 		if err := c.get(ctx, "/v1/sales-limits?"+query.Encode(), &page); err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func fetchSalesLimits(ctx context.Context, c *apiClient, skus []string, currency
 	}
 }
 
-func printSalesLimits(out io.Writer, limits []api.SalesLimit) error {
+func printSalesLimits(out io.Writer, limits []client.SalesLimit) error {
 	units := func(n *int64) string {
 		if n == nil {
 			return "-"

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/base/fixedpoint"
 )
@@ -124,7 +124,9 @@ func customerCell(id, email *string) string {
 }
 
 // inMajorUnits formats an amount with its currency. For example, 1250 cents becomes "12.50 EUR".
-func inMajorUnits(m api.Money) string { return decimalAmount(m.Amount, m.Currency) + " " + m.Currency }
+func inMajorUnits(m client.Money) string {
+	return decimalAmount(m.Amount, m.Currency) + " " + m.Currency
+}
 
 // decimalAmount converts an amount from the currency's minor unit to its major unit.
 func decimalAmount(amount int64, currency string) string {

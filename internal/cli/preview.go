@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 // warnOfUncertain lists the checkouts and carts that an export or erasure leaves out, because they may be another person's.
@@ -68,10 +68,10 @@ func warnOfUndelivered(w io.Writer, checkouts []string) {
 }
 
 // warnOfPendingPayments lists the checkouts that can still become orders after an erasure has removed their addresses.
-func warnOfPendingPayments(w io.Writer, checkouts []api.Checkout) {
+func warnOfPendingPayments(w io.Writer, checkouts []client.Checkout) {
 	var pending []string
 	for _, c := range checkouts {
-		if orEmpty(c.Payment).State == api.PaymentStatePending {
+		if orEmpty(c.Payment).State == client.PaymentStatePending {
 			pending = append(pending, c.ID)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
@@ -28,7 +28,7 @@ func summarize(t *testing.T, a harness.Response) string {
 	}
 	c := a.Cart
 	shown := []any{a.Status, a.Header.Get("Content-Type"), c.Currency, c.TotalQuantity, c.Subtotal}
-	slices.SortFunc(c.LineItems, func(a, b api.LineItem) int { return strings.Compare(a.SKU, b.SKU) })
+	slices.SortFunc(c.LineItems, func(a, b client.LineItem) int { return strings.Compare(a.SKU, b.SKU) })
 	for _, l := range c.LineItems {
 		shown = append(shown, l.SKU, l.Quantity, l.Title, l.UnitPrice)
 	}

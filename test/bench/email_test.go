@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -86,7 +86,7 @@ func searchByEmail(b *testing.B, store []string, multiply func()) {
 		begin := time.Now()
 		a := p.Must("GET", fmt.Sprintf("/v1/guests?email=GUEST%d@shop.example", i%guests), "")
 		slowest = max(slowest, time.Since(begin))
-		if found := harness.Decode[api.GuestExport](b, a); len(found.Carts) != 1 || len(found.Checkouts) != 1 {
+		if found := harness.Decode[client.GuestExport](b, a); len(found.Carts) != 1 || len(found.Checkouts) != 1 {
 			b.Fatalf("got %d %s, want one cart and one checkout", a.Status, a.Body)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/testutil/filetest"
@@ -170,10 +170,10 @@ func newCaller(tb testing.TB, target, address string) *caller {
 	return c
 }
 
-func (c *caller) create(client *driver.Client) {
+func (c *caller) create(from *driver.Client) {
 	c.tb.Helper()
-	response, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
-	var created api.CreatedCart
+	response, err := post(from, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
+	var created client.CreatedCart
 	if err != nil || json.Unmarshal(response.Body, &created) != nil || response.Status != http.StatusCreated {
 		c.tb.Fatalf("create: %v, %d %s", err, response.Status, response.Body)
 	}

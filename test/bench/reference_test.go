@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
@@ -94,7 +94,7 @@ func searchByReference(b *testing.B, store []string, sales []sale, awaitIndexes 
 		begin := time.Now()
 		a := p.MustDo("GET", "/v1/checkouts?payment_reference="+want.reference, "")
 		slowest = max(slowest, time.Since(begin))
-		if found := harness.Decode[api.CheckoutList](b, a).Checkouts; len(found) != 1 || "/v1/checkouts/"+found[0].ID != want.checkout {
+		if found := harness.Decode[client.CheckoutList](b, a).Checkouts; len(found) != 1 || "/v1/checkouts/"+found[0].ID != want.checkout {
 			b.Fatalf("got %s, want %s", a.Body, want.checkout)
 		}
 	}

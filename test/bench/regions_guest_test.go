@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/api/shop"
 	"cartd/internal/cartload/driver"
 	"cartd/test/internal/harness"
@@ -119,7 +119,7 @@ func (g *linkGuest) buy() error {
 }
 
 // paymentStep repeats a request until it reports the wanted status.
-func (g *linkGuest) paymentStep(path, body, want string) (result api.PaymentResult, err error) {
+func (g *linkGuest) paymentStep(path, body, want string) (result client.PaymentResult, err error) {
 	deadline := time.Now().Add(guestTimeout)
 	for {
 		r, err := g.send(g.Far, "POST", path, body)

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	bank "cartd/api/shop"
 	"cartd/internal/base/retry"
 	"cartd/internal/testutil"
@@ -120,7 +120,7 @@ func (p purchase) begin(ctx context.Context) (o order, cart harness.Response, er
 }
 
 // awaitResult repeats a step of a payment until it reports the wanted status.
-func (p purchase) awaitResult(ctx context.Context, path, body, want string) (result api.PaymentResult, err error) {
+func (p purchase) awaitResult(ctx context.Context, path, body, want string) (result client.PaymentResult, err error) {
 	for {
 		r, err := p.post(ctx, p.home, path, body)
 		if err == nil {

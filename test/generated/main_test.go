@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/handbook"
@@ -59,7 +59,7 @@ func follow(t *testing.T, s handbook.Scenario) {
 	handbook.Read(t, filetest.New(t, page)).Follow(t, s)
 
 	listed := harness.Expect(t, http.StatusOK, node, "GET", "/v1/checkouts?state=completed&customer_id=anna", "", "Authorization", "Bearer "+supportKey)
-	sales := harness.Decode[api.CheckoutList](t, listed).Checkouts
+	sales := harness.Decode[client.CheckoutList](t, listed).Checkouts
 	const want = 3*1400 + 3800
 	if len(sales) != 1 || sales[0].Subtotal.Amount != want {
 		t.Errorf("want one sale of three mugs and a teapot, got %s", listed.Body)

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
@@ -31,7 +31,7 @@ type framework interface {
 
 type orderRow struct {
 	ID      json.Number
-	Details *api.Checkout // nil until the webhook arrives
+	Details *client.Checkout // nil until the webhook arrives
 }
 
 type django struct{}

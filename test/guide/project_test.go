@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -186,9 +186,9 @@ func (p *project) secret(name string) string {
 }
 
 // orders returns the details of the orders that the webhook has delivered, by their number.
-func (p *project) orders() map[string]api.Checkout {
+func (p *project) orders() map[string]client.Checkout {
 	p.t.Helper()
-	orders := make(map[string]api.Checkout)
+	orders := make(map[string]client.Checkout)
 	for _, row := range p.framework.orderRows(p) {
 		if row.Details != nil {
 			orders[row.ID.String()] = *row.Details
@@ -198,7 +198,7 @@ func (p *project) orders() map[string]api.Checkout {
 }
 
 // awaitOrder waits until the shop has the order of a checkout, under the number that the checkout was completed with.
-func (p *project) awaitOrder(id string) (order api.Checkout) {
+func (p *project) awaitOrder(id string) (order client.Checkout) {
 	p.t.Helper()
 	harness.Eventually(p.t, func() error {
 		for number, details := range p.orders() {

@@ -16,7 +16,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -61,7 +61,7 @@ func (p *project) checkOut(cartID string, as ...string) shopper {
 	seen := harness.Expect(p.t, http.StatusOK, p.node, "PATCH", cart, delivery, as...)
 	headers := append([]string{"Cart-Context", seen.Header.Get("Cart-Context")}, as...)
 	opened := harness.Expect(p.t, http.StatusCreated, p.node, "POST", cart+"/checkout", harness.ExpectedTotal(mugTotal), headers...)
-	return shopper{p, as, harness.Decode[api.Checkout](p.t, opened).ID}
+	return shopper{p, as, harness.Decode[client.Checkout](p.t, opened).ID}
 }
 
 // pay returns the URL of the provider's page.
@@ -71,10 +71,10 @@ func (s shopper) pay() string {
 }
 
 // expect calls pay or settle, and requires a status.
-func (s shopper) expect(status api.PaymentResultStatus, route, body string) api.PaymentResult {
+func (s shopper) expect(status client.PaymentResultStatus, route, body string) client.PaymentResult {
 	s.t.Helper()
 	response := s.post(route, body)
-	result := harness.Decode[api.PaymentResult](s.t, response)
+	result := harness.Decode[client.PaymentResult](s.t, response)
 	if result.Status != status {
 		s.t.Fatalf("%s: got %s, want the status %s", route, response.Body, status)
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
@@ -101,7 +101,7 @@ func (s stripeShop) wantOrderFromWebhook() {
 	s.wantEvent(http.StatusOK, stripeWebhookSecret, completed, metadata)
 
 	read := harness.Expect(s.t, http.StatusOK, s.node, "GET", "/v1/checkouts/"+guest.checkout, "", guest.as...)
-	if harness.Decode[api.Checkout](s.t, read).State != "completed" {
+	if harness.Decode[client.Checkout](s.t, read).State != "completed" {
 		s.t.Errorf("after Stripe's webhook, the checkout is %s", read.Body)
 	}
 	s.awaitOrder(guest.checkout)

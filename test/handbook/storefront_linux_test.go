@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -77,7 +77,7 @@ func (c *caller) expect(status int, method, path, body string) harness.Response 
 // openCheckout confirms the cart's current total, and expects the given status.
 func (c *caller) openCheckout(status int, cart string) harness.Response {
 	c.t.Helper()
-	quote := harness.Decode[api.QuotedCart](c.t, c.expect(http.StatusOK, "POST", cart+"/quote", "")).Quote
+	quote := harness.Decode[client.QuotedCart](c.t, c.expect(http.StatusOK, "POST", cart+"/quote", "")).Quote
 	return c.expect(status, "POST", cart+"/checkout", harness.ExpectedTotal(quote.Total.Amount))
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/testutil"
 )
@@ -107,7 +107,7 @@ func (a *accounts) run(history []string) bool {
 func (a *accounts) wait(newest string) {
 	a.skipped.Add(int64(rules.CustomerTimeToLive - time.Hour))
 	as := []string{"Cart-Customer", a.name(newest)}
-	id := decode[api.Cart](a.do("GET", "/v1/me/cart?currency=EUR", "", as...)).ID
+	id := decode[client.Cart](a.do("GET", "/v1/me/cart?currency=EUR", "", as...)).ID
 	a.do("POST", "/v1/carts/"+id+"/line-items", `{"sku":"MUG"}`, as...)
 	a.skipped.Add(int64(2 * time.Hour))
 }
@@ -127,7 +127,7 @@ func (a *accounts) merge(from, into string) bool {
 	if w.Code != http.StatusOK {
 		a.t.Fatalf("%v: %d %s", a.history, w.Code, w.Body)
 	}
-	for _, c := range decode[struct{ Carts []api.Cart }](w).Carts {
+	for _, c := range decode[struct{ Carts []client.Cart }](w).Carts {
 		a.carts = append(a.carts, c.ID)
 	}
 	for _, u := range a.uses {
@@ -144,7 +144,7 @@ func (a *accounts) use(who, does, id, currency string) bool {
 	}
 	u := &use{who: who, id: id, text: fmt.Sprintf("%s-%d.", a.name(who), len(a.uses))}
 	a.uses = append(a.uses, u)
-	cartID, credentials := decode[api.Cart](w).ID, as
+	cartID, credentials := decode[client.Cart](w).ID, as
 	a.carts = append(a.carts, cartID)
 	var guest struct{ ID, Token string }
 	if does == "logs-in" { // after an order as a guest
@@ -195,7 +195,7 @@ func (a *accounts) check(subject string) {
 	fail := func(check string, u *use) { a.t.Errorf("%v, then %s: %s: %s", a.history, id, check, u.text) }
 	path := "/v1/customers/" + a.name(id)
 	w := a.do("GET", path, "")
-	shown, uncertain := w.Body.String(), decode[api.CustomerExport](w).UncertainCheckoutIDs
+	shown, uncertain := w.Body.String(), decode[client.CustomerExport](w).UncertainCheckoutIDs
 	before := make(map[*use]string)
 	for _, u := range spared {
 		before[u] = a.checkout(u.checkout)
@@ -234,7 +234,7 @@ func (a *accounts) check(subject string) {
 			fail("remains", u)
 		}
 	}
-	if after := decode[api.CustomerExport](a.do("GET", path, "")); len(after.Checkouts) > 0 {
+	if after := decode[client.CustomerExport](a.do("GET", path, "")); len(after.Checkouts) > 0 {
 		a.t.Errorf("%v, then %s: remains: the export has checkouts", a.history, id)
 	}
 	for _, currency := range []string{"EUR", "USD"} { // the ledger must not reject a cart that stays in use

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil"
 )
 
@@ -154,7 +154,7 @@ func (b *browser) finish(v *visited) {
 		return
 	case "logs-in":
 		body := `{"cart_id":"` + b.cart + `","token":"` + b.token + `"}`
-		own := decode[api.Cart](b.do("POST", "/v1/me/cart/merge", body, "Cart-Customer", b.name(v.who)))
+		own := decode[client.Cart](b.do("POST", "/v1/me/cart/merge", body, "Cart-Customer", b.name(v.who)))
 		b.cart, b.carts = "", append(b.carts, own.ID)
 		return
 	}
@@ -209,10 +209,10 @@ func (b *browser) paths(who string) []string {
 	return paths
 }
 
-func (b *browser) export(who string) (text string, all api.GuestExport) {
+func (b *browser) export(who string) (text string, all client.GuestExport) {
 	for _, path := range b.paths(who) {
 		w := b.do("GET", path, "")
-		one := decode[api.GuestExport](w)
+		one := decode[client.GuestExport](w)
 		text += w.Body.String()
 		all.Carts, all.Checkouts = append(all.Carts, one.Carts...), append(all.Checkouts, one.Checkouts...)
 		all.UncertainCheckoutIDs = append(all.UncertainCheckoutIDs, one.UncertainCheckoutIDs...)
@@ -249,7 +249,7 @@ func (b *browser) checkExport(who string) {
 		}
 	}
 	has := func(v *visited) bool {
-		return slices.ContainsFunc(export.Checkouts, func(c api.Checkout) bool { return c.ID == v.checkout })
+		return slices.ContainsFunc(export.Checkouts, func(c client.Checkout) bool { return c.ID == v.checkout })
 	}
 	for _, v := range b.visits {
 		if v.checkout == "" || v.erased || has(v) {

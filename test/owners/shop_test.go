@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/postgres"
@@ -152,7 +153,7 @@ func (s *shop) fill(cartID, currency, engraving, message string, headers ...stri
 func (s *shop) open(cartID string, headers ...string) string {
 	s.t.Helper()
 	seen := s.do("GET", "/v1/carts/"+cartID, "", headers...).Header().Get("Cart-Context")
-	return decode[api.Checkout](s.do("POST", "/v1/carts/"+cartID+"/checkout", "", append(headers, "Cart-Context", seen)...)).ID
+	return decode[client.Checkout](s.do("POST", "/v1/carts/"+cartID+"/checkout", "", append(headers, "Cart-Context", seen)...)).ID
 }
 
 func (s *shop) checkout(id string) string {

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 const (
-	completed api.CheckoutState = "completed"
+	completed client.CheckoutState = "completed"
 
 	webhook  = "a webhook"                     // a source of reports
 	notFound = "opened checkouts returned 404" // a kind of violation

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	bank "cartd/api/shop"
 	"cartd/internal/base/retry"
 	"cartd/internal/testutil"
@@ -119,7 +119,7 @@ func (p *payer) getPage(body string) string {
 // awaitFailure waits until a scheduled check has failed the pending attempt.
 func (p *payer) awaitFailure() {
 	for p.active() {
-		var c api.Checkout
+		var c client.Checkout
 		p.decode(p.send("GET", p.checkout, ""), &c)
 		if c.Payment != nil && c.Payment.State == "failed" {
 			return
@@ -128,7 +128,7 @@ func (p *payer) awaitFailure() {
 	}
 }
 
-func (p *payer) call(route, body string) (result api.PaymentResult) {
+func (p *payer) call(route, body string) (result client.PaymentResult) {
 	p.decode(p.send("POST", p.checkout+route, body), &result)
 	return result
 }

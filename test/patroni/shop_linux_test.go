@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
@@ -173,10 +173,10 @@ func (s *shop) complete(id string) bool {
 }
 
 // read tries once to read a checkout, and records the outcome. The state is empty unless the response was 200.
-func (s *shop) read(id string) (state api.CheckoutState, definite bool) {
+func (s *shop) read(id string) (state client.CheckoutState, definite bool) {
 	paid := s.history.hasPayment(id)
 	r, definite := s.try("GET", "/v1/checkouts/"+id, "")
-	var c api.Checkout
+	var c client.Checkout
 	switch {
 	case !definite:
 	case r.Status == http.StatusNotFound:
@@ -217,7 +217,7 @@ func (s *shop) awaitSales() {
 func (s *shop) audit() {
 	h := s.history
 	for _, id := range h.allCheckouts() {
-		var state api.CheckoutState
+		var state client.CheckoutState
 		reports := h.reportsOf(id)
 		harness.Await(s.t, "a checkout is read", func() (definite bool) {
 			state, definite = s.read(id)

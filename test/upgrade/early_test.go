@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
@@ -85,13 +85,13 @@ func (s *shop) checkoutsWithoutAttempts() func() {
 
 	return func() {
 		started := harness.Expect(s.t, http.StatusCreated, s.node(), "POST", open+"/payments", "", s.BackEnd...)
-		if harness.Decode[api.PaymentAttempt](s.t, started).Total.Amount != 2000 {
+		if harness.Decode[client.PaymentAttempt](s.t, started).Total.Amount != 2000 {
 			s.t.Errorf("the attempt for the old checkout is %s, want a total of 2000", started.Body)
 		}
 		s.node().Insist("POST", open+"/complete", `{"attempt":1}`, s.BackEnd...)
 
 		listed := s.node().Insist("GET", "/v1/checkouts?order=newest&completed_from=2026-01-01T00:00:00Z&order_id="+orderID, "", s.Office...)
-		found := harness.Decode[api.CheckoutList](s.t, listed).Checkouts
+		found := harness.Decode[client.CheckoutList](s.t, listed).Checkouts
 		if len(found) != 1 || "/v1/checkouts/"+found[0].ID != sold || found[0].Total == nil || found[0].Total.Amount != 2000 {
 			s.t.Errorf("found %s, want only %s, with a total of 2000", listed.Body, sold)
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
@@ -64,7 +64,7 @@ func namedKey(t *testing.T, program, scope, name string) (header []string, line 
 func (s *shop) withReference(reference string) (ids []string) {
 	s.t.Helper()
 	response := s.succeed("GET", "/v1/checkouts?payment_reference="+reference, "", s.Office...)
-	for _, c := range harness.Decode[api.CheckoutList](s.t, response).Checkouts {
+	for _, c := range harness.Decode[client.CheckoutList](s.t, response).Checkouts {
 		ids = append(ids, c.ID)
 	}
 	return ids

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
@@ -49,9 +49,9 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 			s.nodes = d.run(step.to)
 			harness.Await(t, "the sale is in the ledger again", func() bool {
 				a := s.node().Must("GET", sold.path(), "", s.BackEnd...)
-				return a.Status == http.StatusOK && harness.Decode[api.Checkout](t, a).State == api.CheckoutStateCompleted
+				return a.Status == http.StatusOK && harness.Decode[client.Checkout](t, a).State == client.CheckoutStateCompleted
 			})
-			s.awaitErased(deleted, api.CheckoutStateOpen)
+			s.awaitErased(deleted, client.CheckoutStateOpen)
 		}
 	})
 }

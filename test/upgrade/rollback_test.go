@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
@@ -158,18 +158,18 @@ type inbox struct {
 	t *testing.T
 
 	mu        sync.Mutex
-	completed map[string]api.Checkout  // the data of checkout.completed, by checkout id
-	stalled   map[string]chan struct{} // by checkout id; closed by resume
+	completed map[string]client.Checkout // the data of checkout.completed, by checkout id
+	stalled   map[string]chan struct{}   // by checkout id; closed by resume
 }
 
 func newInbox(t *testing.T) *inbox {
-	return &inbox{t: t, completed: make(map[string]api.Checkout), stalled: make(map[string]chan struct{})}
+	return &inbox{t: t, completed: make(map[string]client.Checkout), stalled: make(map[string]chan struct{})}
 }
 
 func (in *inbox) receive(r *http.Request, body []byte) int {
 	var event struct {
 		Type string
-		Data api.Checkout
+		Data client.Checkout
 	}
 	if err := json.Unmarshal(body, &event); err != nil {
 		in.t.Errorf("webhook %s: %v", body, err)
@@ -211,7 +211,7 @@ func (in *inbox) resume() {
 }
 
 // await waits for the checkout's checkout.completed, and returns its data.
-func (in *inbox) await(id string) (data api.Checkout) {
+func (in *inbox) await(id string) (data client.Checkout) {
 	in.t.Helper()
 	harness.Await(in.t, "checkout.completed arrives for "+id, func() (arrived bool) {
 		in.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -103,7 +103,7 @@ func (b *bank) submitDebit(s *shop) purchase {
 func (s *shop) wantProcessing(p purchase, credentials []string) {
 	s.t.Helper()
 	a := s.node().Insist("GET", p.path(), "", credentials...)
-	payment := harness.Decode[api.Checkout](s.t, a).Payment
+	payment := harness.Decode[client.Checkout](s.t, a).Payment
 	if payment == nil || payment.Processing == nil || !*payment.Processing {
 		s.t.Errorf("checkout %s has the payment %+v, want it processing", p.id, payment)
 	}
@@ -113,7 +113,7 @@ func (s *shop) wantProcessing(p purchase, credentials []string) {
 func (s *shop) awaitTask(p purchase, kind string) {
 	s.t.Helper()
 	harness.Await(s.t, "checkout "+p.id+" has the task '"+kind+"'", func() bool {
-		for _, task := range harness.Decode[api.TaskList](s.t, s.succeed("GET", "/v1/tasks?limit=100", "", s.Office...)).Tasks {
+		for _, task := range harness.Decode[client.TaskList](s.t, s.succeed("GET", "/v1/tasks?limit=100", "", s.Office...)).Tasks {
 			if task.CheckoutID == p.id {
 				return task.Kind == kind
 			}

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
@@ -128,9 +128,9 @@ func (s *shop) settle(p purchase) {
 func (b *bank) wantSold(s *shop, p purchase, attempt int) {
 	s.t.Helper()
 	delivered := s.inbox.await(p.id)
-	for source, c := range map[string]api.Checkout{"checkout": s.checkout(p), "webhook": delivered} {
+	for source, c := range map[string]client.Checkout{"checkout": s.checkout(p), "webhook": delivered} {
 		paid := c.Payment != nil && pointsTo(c.Payment.Reference, bankReference(p.id, attempt))
-		if !paid || c.State != api.CheckoutStateCompleted {
+		if !paid || c.State != client.CheckoutStateCompleted {
 			s.t.Errorf("the %s is %s with the payment %+v, want it completed by attempt %d", source, c.State, c.Payment, attempt)
 		}
 	}

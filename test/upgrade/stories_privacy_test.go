@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -31,7 +31,7 @@ func (s *shop) customersAreMerged() func() {
 	})
 	return func() {
 		erase()
-		s.awaitErased(p, api.CheckoutStateCompleted)
+		s.awaitErased(p, client.CheckoutStateCompleted)
 	}
 }
 
@@ -57,7 +57,7 @@ func (s *shop) guestIsErasedByEmail() func() {
 	p := s.openWith(s.node().Guest("EUR"), s.BackEnd, strings.Replace(personalData, "ada@shop.example", email, 1), opening)
 	awaitExport := func(what string, want int) {
 		harness.Await(s.t, "the guest's export has "+what, func() bool {
-			export := harness.Decode[api.GuestExport](s.t, s.succeed("GET", path, "", s.Office...))
+			export := harness.Decode[client.GuestExport](s.t, s.succeed("GET", path, "", s.Office...))
 			return len(export.Carts) == want && len(export.Checkouts) == want
 		})
 	}
@@ -67,7 +67,7 @@ func (s *shop) guestIsErasedByEmail() func() {
 	})
 	return func() {
 		erase()
-		s.awaitErased(p, api.CheckoutStateOpen)
+		s.awaitErased(p, client.CheckoutStateOpen)
 		awaitExport("nothing", 0)
 	}
 }

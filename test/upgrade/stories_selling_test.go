@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -23,9 +23,9 @@ func (s *shop) holdsStayCounted() func() {
 	s.payOnSecondAttempt(sold)
 	s.startAttempt(pending, 1)
 
-	wantExhausted := func(want api.HoldUsage) {
+	wantExhausted := func(want client.HoldUsage) {
 		a := s.succeed("GET", "/v1/holds?key="+key, "", s.BackEnd...)
-		if got := harness.Decode[api.HoldUsage](s.t, a); got != want {
+		if got := harness.Decode[client.HoldUsage](s.t, a); got != want {
 			s.t.Errorf("the hold's usage is %+v, want %+v", got, want)
 		}
 		refused := harness.Expect(s.t, http.StatusConflict, s.node(), "POST", late.path()+"/payments", "", s.BackEnd...)
@@ -34,7 +34,7 @@ func (s *shop) holdsStayCounted() func() {
 		}
 	}
 	pay := sync.OnceFunc(func() {
-		wantExhausted(api.HoldUsage{Key: key, Sold: 1, Pending: 1})
+		wantExhausted(client.HoldUsage{Key: key, Sold: 1, Pending: 1})
 		s.failAttempt(pending, 1) // must return the unit that the other release took
 		s.startAttempt(pending, 2)
 		s.complete(pending, 2)
@@ -43,7 +43,7 @@ func (s *shop) holdsStayCounted() func() {
 		pay()
 		s.wantSold(sold, 2)
 		s.wantSold(pending, 2)
-		wantExhausted(api.HoldUsage{Key: key, Sold: 2})
+		wantExhausted(client.HoldUsage{Key: key, Sold: 2})
 	}
 }
 
@@ -62,7 +62,7 @@ func (s *shop) guestBuysSomeLines() func() {
 	p := purchase{id: s.succeed("POST", c.Path()+"/checkout", body, slices.Concat(contextOf(a), s.BackEnd)...).Cart.ID}
 	return func() {
 		completed := s.succeed("POST", p.path()+"/complete", "", s.BackEnd...)
-		sale := harness.Decode[api.Checkout](s.t, completed)
+		sale := harness.Decode[client.Checkout](s.t, completed)
 		if !slices.Equal(sale.LineItemIDs, []string{line}) || sale.Total == nil || sale.Total.Amount != 2380 {
 			s.t.Errorf("sold %s, want only the mugs, for 2380", completed.Body)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
@@ -91,7 +91,7 @@ func (s *shop) node() *harness.Process {
 func (s *shop) guestShops() func() {
 	c := s.node().Guest("EUR")
 	issued := harness.Expect(s.t, http.StatusCreated, s.node(), "POST", c.Path()+"/tokens", "", s.BackEnd...)
-	byLink := harness.HeldCart{ID: c.ID, As: []string{"Cart-Token", harness.Decode[api.IssuedToken](s.t, issued).Token}}
+	byLink := harness.HeldCart{ID: c.ID, As: []string{"Cart-Token", harness.Decode[client.IssuedToken](s.t, issued).Token}}
 	keepShopping := s.browse(c, harness.Quantities{"MUG": 1})
 	return func() {
 		keepShopping()
@@ -163,7 +163,7 @@ func (s *shop) firstAttemptSucceedsLate() func() {
 	s.complete(p, 1)
 	return func() {
 		s.complete(p, 1)
-		if c := s.checkout(p); c.State != api.CheckoutStateCompleted || c.Payment == nil || !hasPersonalData(c) {
+		if c := s.checkout(p); c.State != client.CheckoutStateCompleted || c.Payment == nil || !hasPersonalData(c) {
 			s.t.Errorf("the checkout is %+v, want it completed, with a payment and its personal data", c)
 		}
 		others := s.checkout(p).OtherPayments
@@ -195,7 +195,7 @@ func (s *shop) paymentStaysPending() func() {
 	s.failAttempt(p, 1)
 	pending := s.startAttempt(p, 2)
 	pay := sync.OnceFunc(func() {
-		again := harness.Decode[api.PaymentAttempt](s.t, s.node().Insist("POST", p.path()+"/payments", "", s.BackEnd...))
+		again := harness.Decode[client.PaymentAttempt](s.t, s.node().Insist("POST", p.path()+"/payments", "", s.BackEnd...))
 		if again.Attempt != 2 || again.IdempotencyKey != pending.IdempotencyKey {
 			s.t.Errorf("starting again returned %+v, want %+v", again, pending)
 		}
@@ -222,11 +222,11 @@ func (s *shop) guestChangesEmail() func() {
 	}
 	change()
 	return func() {
-		if got := harness.Decode[api.CheckoutList](s.t, s.succeed("GET", "/v1/checkouts?email="+email, "", s.Office...)); len(got.Checkouts) != 1 {
+		if got := harness.Decode[client.CheckoutList](s.t, s.succeed("GET", "/v1/checkouts?email="+email, "", s.Office...)); len(got.Checkouts) != 1 {
 			s.t.Errorf("got %+v, want one checkout", got)
 		}
 		harness.Await(s.t, "the cart is found by its email", func() bool {
-			return len(harness.Decode[api.CartList](s.t, s.succeed("GET", "/v1/carts?email="+email, "", s.Office...)).Carts) == 1
+			return len(harness.Decode[client.CartList](s.t, s.succeed("GET", "/v1/carts?email="+email, "", s.Office...)).Carts) == 1
 		})
 		change()
 	}
@@ -258,7 +258,7 @@ func (s *shop) customerToErase() (erase, wantErased func()) {
 		harness.Expect(s.t, http.StatusNoContent, s.node(), "DELETE", harness.CustomerPath(customer), "", s.Office...)
 	}
 	wantErased = func() {
-		s.awaitErased(p, api.CheckoutStateCompleted)
+		s.awaitErased(p, client.CheckoutStateCompleted)
 		if export := s.export(customer); len(export.Checkouts) > 0 {
 			s.t.Errorf("the erased customer's export has the checkouts %+v", export.Checkouts)
 		}
@@ -274,7 +274,7 @@ func (s *shop) guestDeletesAfterSale() func() {
 	s.payOnSecondAttempt(p)
 	s.inbox.await(p.id)
 	s.deleteCart(s.node(), p)
-	return func() { s.awaitErased(p, api.CheckoutStateCompleted) }
+	return func() { s.awaitErased(p, client.CheckoutStateCompleted) }
 }
 
 func (s *shop) guestDeletesWhilePaymentSucceeds() func() {
@@ -284,7 +284,7 @@ func (s *shop) guestDeletesWhilePaymentSucceeds() func() {
 	return func() {
 		s.complete(p, 1)
 		s.inbox.await(p.id)
-		s.awaitErased(p, api.CheckoutStateCompleted)
+		s.awaitErased(p, client.CheckoutStateCompleted)
 	}
 }
 
@@ -298,7 +298,7 @@ func (s *shop) guestDeletesWhilePaymentFails() func() {
 	})
 	return func() {
 		giveUp()
-		s.awaitErased(p, api.CheckoutStateCancelled)
+		s.awaitErased(p, client.CheckoutStateCancelled)
 	}
 }
 
@@ -309,7 +309,7 @@ func (s *shop) guestDeletesBeforeWebhook() func() {
 	s.deleteCartEarly(p)
 	return func() {
 		s.inbox.await(p.id)
-		s.awaitErased(p, api.CheckoutStateCompleted)
+		s.awaitErased(p, client.CheckoutStateCompleted)
 	}
 }
 
@@ -324,9 +324,9 @@ func (s *shop) backEndFor(customer string) []string {
 	return append([]string{"Cart-Customer", customer}, s.BackEnd...)
 }
 
-func (s *shop) export(customer string) api.CustomerExport {
+func (s *shop) export(customer string) client.CustomerExport {
 	s.t.Helper()
-	return harness.Decode[api.CustomerExport](s.t, s.node().Insist("GET", harness.CustomerPath(customer), "", s.Office...))
+	return harness.Decode[client.CustomerExport](s.t, s.node().Insist("GET", harness.CustomerPath(customer), "", s.Office...))
 }
 
 func pointsTo(field *string, want string) bool { return field != nil && *field == want }
@@ -367,7 +367,7 @@ const (
 
 var opening = `{"adjustments":[` + shipping + `],"private_metadata":{"risk":"low"}}`
 
-func hasPersonalData(c api.Checkout) bool {
+func hasPersonalData(c client.Checkout) bool {
 	return c.Email != nil && c.ShippingAddress != nil && len(c.PrivateMetadata) > 0
 }
 
@@ -391,10 +391,10 @@ func (s *shop) openWith(c harness.HeldCart, backEnd []string, details, body stri
 func reference(attempt int) string { return fmt.Sprint("pi_", attempt) }
 
 // startAttempt starts a payment attempt, which must get the given number, and stores its reference.
-func (s *shop) startAttempt(p purchase, attempt int) api.PaymentAttempt {
+func (s *shop) startAttempt(p purchase, attempt int) client.PaymentAttempt {
 	s.t.Helper()
 	a := s.succeed("POST", p.path()+"/payments", "", s.BackEnd...)
-	started := harness.Decode[api.PaymentAttempt](s.t, a)
+	started := harness.Decode[client.PaymentAttempt](s.t, a)
 	if started.Attempt != attempt || started.Total.Amount != purchaseTotal {
 		s.t.Fatalf("started %s, want attempt %d for %d", a.Body, attempt, purchaseTotal)
 	}
@@ -449,15 +449,15 @@ func (s *shop) deleteCartEarly(p purchase) {
 	// A node sends its deletions to the ledger in order, so the erasure of a later one shows that it has sent p's.
 	later := s.open(n.Guest("EUR"), s.BackEnd)
 	s.deleteCart(n, later)
-	s.awaitErased(later, api.CheckoutStateOpen)
+	s.awaitErased(later, client.CheckoutStateOpen)
 	if c := s.checkout(p); !hasPersonalData(c) {
 		s.t.Errorf("the checkout is %+v, want its erasure deferred", c)
 	}
 }
 
-func (s *shop) checkout(p purchase) api.Checkout {
+func (s *shop) checkout(p purchase) client.Checkout {
 	s.t.Helper()
-	return harness.Decode[api.Checkout](s.t, s.node().Insist("GET", p.path(), "", s.BackEnd...))
+	return harness.Decode[client.Checkout](s.t, s.node().Insist("GET", p.path(), "", s.BackEnd...))
 }
 
 // wantSold checks that the given attempt paid for the purchase, according to the checkout, the back office's list and
@@ -466,15 +466,15 @@ func (s *shop) wantSold(p purchase, attempt int) {
 	s.t.Helper()
 	s.complete(p, attempt)
 	a := s.node().Insist("GET", "/v1/checkouts?order_id="+p.id, "", s.Office...)
-	listed := harness.Decode[api.CheckoutList](s.t, a).Checkouts
+	listed := harness.Decode[client.CheckoutList](s.t, a).Checkouts
 	if len(listed) != 1 {
 		s.t.Fatalf("order %s: want one checkout, got %s", p.id, a.Body)
 	}
-	for source, c := range map[string]api.Checkout{"checkout": s.checkout(p), "list": listed[0], "webhook": s.inbox.await(p.id)} {
-		if c.State != api.CheckoutStateCompleted || c.Total == nil || c.Total.Amount != purchaseTotal || !hasPersonalData(c) {
+	for source, c := range map[string]client.Checkout{"checkout": s.checkout(p), "list": listed[0], "webhook": s.inbox.await(p.id)} {
+		if c.State != client.CheckoutStateCompleted || c.Total == nil || c.Total.Amount != purchaseTotal || !hasPersonalData(c) {
 			s.t.Errorf("the %s has %+v, want a sale for %d with its personal data", source, c, purchaseTotal)
 		}
-		paid := c.Payment != nil && c.Payment.State == api.PaymentStateCompleted && c.Payment.Reference != nil
+		paid := c.Payment != nil && c.Payment.State == client.PaymentStateCompleted && c.Payment.Reference != nil
 		if !paid || c.Payment.Attempt != attempt || *c.Payment.Reference != reference(attempt) {
 			s.t.Errorf("the %s has the payment %+v, want attempt %d completed as %s", source, c.Payment, attempt, reference(attempt))
 		}
@@ -483,7 +483,7 @@ func (s *shop) wantSold(p purchase, attempt int) {
 }
 
 // awaitErased waits until the purchase's cart is gone, and its checkout has the given state and no personal data.
-func (s *shop) awaitErased(p purchase, state api.CheckoutState) {
+func (s *shop) awaitErased(p purchase, state client.CheckoutState) {
 	s.t.Helper()
 	harness.Eventually(s.t, func() error {
 		for i, n := range s.nodes {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/jwtauth"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/released"
@@ -39,7 +39,7 @@ func testTicketsOfCustomers(t *testing.T, release released.Release) {
 		login := []string{"Authorization", "Bearer " + token}
 		at.AwaitOwn(http.StatusOK, login...)
 		events := "/v1/carts/" + at.CartOf(login, "EUR").ID + "/events"
-		var made api.Ticket
+		var made client.Ticket
 		a := harness.Expect(t, http.StatusCreated, at, "POST", events+"/tickets", "", login...)
 		if err := json.Unmarshal(a.Body, &made); err != nil {
 			t.Fatal(err)

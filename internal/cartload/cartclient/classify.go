@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 // Reasons why an attempt got no complete response. They appear as keys in JSON reports, so they must not change.
@@ -88,7 +88,7 @@ func (r Response) RetryAfter() time.Duration {
 // ParseProblem returns the type, without the "/problems/" prefix, and the detail of a problem response. Both are empty if the
 // response is not a problem document.
 func ParseProblem(h http.Header, body []byte) (name, detail string) {
-	var p api.Problem
+	var p client.Problem
 	if mediaType(h) != "application/problem+json" || json.Unmarshal(body, &p) != nil {
 		return "", ""
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/api"
+	api "cartd/api/client"
 )
 
 // Verdict counts the violations that an audit found. A write that changed several lines counts once per line.

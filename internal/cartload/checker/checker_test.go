@@ -21,7 +21,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/cartload/cartclient"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/fakecart"

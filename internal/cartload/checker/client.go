@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/base/retry"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/cartload/cartclient"
 )
 

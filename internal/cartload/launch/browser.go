@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/cartclient"
 )
 
@@ -82,7 +82,7 @@ func (s *shopper) follow(ctx context.Context) {
 
 // readStream reads the cart's events until ctx ends.
 func (s *shopper) readStream(ctx context.Context) (opened bool) {
-	var ticket api.Ticket
+	var ticket client.Ticket
 	if refused := s.do(ctx, stepPage, "POST", s.cart+"/events/tickets", nil, &ticket); refused != nil {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/cartclient"
 )
 
@@ -61,7 +61,7 @@ func refusalOf(response cartclient.Response) *refusal {
 	if response.Err != nil {
 		return &refusal{code: response.Failure(), detail: response.Err.Error()}
 	}
-	var p api.Problem
+	var p client.Problem
 	_ = json.Unmarshal(response.Body, &p) // a proxy's error page has only a status
 	if p.Quote != nil {
 		if r := firstMessage(p.Quote, isError); r != nil {
@@ -72,7 +72,7 @@ func refusalOf(response cartclient.Response) *refusal {
 	return &refusal{cmp.Or(name, "HTTP "+strconv.Itoa(response.Status)), detail, p.PaymentsPending != nil && *p.PaymentsPending}
 }
 
-func firstMessage(q *api.Quote, matches func(api.Message) bool) *refusal {
+func firstMessage(q *client.Quote, matches func(client.Message) bool) *refusal {
 	for _, m := range q.Messages {
 		if matches(m) {
 			return &refusal{m.Code, m.Detail, m.PaymentsPending != nil && *m.PaymentsPending}
@@ -81,9 +81,9 @@ func firstMessage(q *api.Quote, matches func(api.Message) bool) *refusal {
 	return nil
 }
 
-func isError(m api.Message) bool { return m.Severity == api.SeverityError }
+func isError(m client.Message) bool { return m.Severity == client.SeverityError }
 
 // saysSoldOut reports whether a shopper leaves because of m. The shop's own errors often just ask for the address.
-func saysSoldOut(m api.Message) bool {
+func saysSoldOut(m client.Message) bool {
 	return m.Code == "sales_limit_exceeded" || m.Code == "quantity_unavailable" || m.Code == "not_for_sale"
 }

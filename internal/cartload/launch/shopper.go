@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/cartload/cartclient"
 )
@@ -39,8 +39,8 @@ type shopper struct {
 }
 
 type quotedCart struct {
-	ShippingOption string    `json:"shipping_option"`
-	Quote          api.Quote `json:"quote"`
+	ShippingOption string       `json:"shipping_option"`
+	Quote          client.Quote `json:"quote"`
 }
 
 // shop takes the shopper from the arrival to the end. The caller has acquired one of the clients. A shopper gives it up

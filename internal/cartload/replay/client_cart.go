@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"cartd/api"
+	api "cartd/api/client"
 )
 
 // cartHandle holds the id, token and context that requests for one cart need. It is not safe for concurrent use.

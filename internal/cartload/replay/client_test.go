@@ -17,7 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/endpoint"

@@ -3,7 +3,7 @@ package replay
 import (
 	"fmt"
 
-	"cartd/api"
+	api "cartd/api/client"
 )
 
 // currency is the currency of all prices in the online-retail format.

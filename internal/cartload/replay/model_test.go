@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"cartd/api"
+	api "cartd/api/client"
 )
 
 func TestExpect(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"

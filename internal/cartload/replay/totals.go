@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/api"
+	api "cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"

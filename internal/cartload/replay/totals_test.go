@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	api "cartd/api/client"
 )
 
 func TestCompareTotals(t *testing.T) {

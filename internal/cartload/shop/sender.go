@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/cartclient"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
@@ -158,7 +158,7 @@ func (s *sender) create(sh *shopper, target int) (driver.Outcome, error) {
 	if outcome.Problem != "" {
 		return outcome, createError(s.targets[target], outcome.Problem, detail)
 	}
-	var created api.CreatedCart
+	var created client.CreatedCart
 	if err := json.Unmarshal(a.Body, &created); err != nil || created.ID == "" {
 		outcome.Problem = "malformed answer"
 		return outcome, fmt.Errorf("%s created a cart without an id: is it cartd?", s.targets[target])

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 // Cart is a cart with all its earlier versions. The server's mutex guards it.
@@ -19,7 +19,7 @@ type Cart struct {
 	Lines map[string]int
 
 	currency  string
-	prices    map[string]*api.Money
+	prices    map[string]*client.Money
 	titles    map[string]*string
 	keys      map[string]bool  // idempotency keys of executed writes
 	versions  []map[string]int // Lines after each write
@@ -32,7 +32,7 @@ type Cart struct {
 
 func newCart(id, currency string) *Cart {
 	return &Cart{
-		ID: id, Lines: map[string]int{}, currency: currency, prices: map[string]*api.Money{}, titles: map[string]*string{},
+		ID: id, Lines: map[string]int{}, currency: currency, prices: map[string]*client.Money{}, titles: map[string]*string{},
 		keys: map[string]bool{}, versions: []map[string]int{{}}, contexts: []string{id + "@0"},
 		units: map[string]int{}, missed: map[string]int{},
 	}
@@ -62,15 +62,15 @@ func (c *Cart) WriteOld(w http.ResponseWriter, ago int, etag string) {
 }
 
 // view returns the API form of lines, sorted by SKU. A line's id is its SKU.
-func (c *Cart) view(lines map[string]int) api.Cart {
-	v := api.Cart{ID: c.ID, Currency: c.currency, LineItems: []api.LineItem{}, Subtotal: api.Money{Currency: c.currency}}
+func (c *Cart) view(lines map[string]int) client.Cart {
+	v := client.Cart{ID: c.ID, Currency: c.currency, LineItems: []client.LineItem{}, Subtotal: client.Money{Currency: c.currency}}
 	for _, sku := range slices.Sorted(maps.Keys(lines)) {
 		if lines[sku] <= 0 {
 			continue
 		}
-		item := api.LineItem{ID: sku, SKU: sku, Quantity: lines[sku], Title: c.titles[sku], UnitPrice: c.prices[sku]}
+		item := client.LineItem{ID: sku, SKU: sku, Quantity: lines[sku], Title: c.titles[sku], UnitPrice: c.prices[sku]}
 		if item.UnitPrice != nil {
-			item.Subtotal = &api.Money{Amount: int64(item.Quantity) * item.UnitPrice.Amount, Currency: c.currency}
+			item.Subtotal = &client.Money{Amount: int64(item.Quantity) * item.UnitPrice.Amount, Currency: c.currency}
 			v.Subtotal.Amount += item.Subtotal.Amount
 		}
 		v.LineItems = append(v.LineItems, item)
@@ -90,7 +90,7 @@ type operation struct {
 	Type, SKU string
 	Quantity  int
 	Title     *string
-	UnitPrice *api.Money `json:"unit_price"`
+	UnitPrice *client.Money `json:"unit_price"`
 }
 
 // operations returns the operations that a write request stands for.

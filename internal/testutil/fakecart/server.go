@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/retry"
 )
 
@@ -41,7 +41,7 @@ type Server struct {
 	// Execute wraps each write. It may call write any number of times.
 	Execute func(write func())
 	// Show may edit a cart before a node responds with it.
-	Show func(node int, c *Cart, shown *api.Cart)
+	Show func(node int, c *Cart, shown *client.Cart)
 	// AfterWrite runs after the response to a write has been built, so its edits affect only later responses.
 	AfterWrite func(c *Cart)
 	// EndStream reports whether an event stream should end after the given number of events.
@@ -218,7 +218,7 @@ func (s *Server) respondLocked(w http.ResponseWriter, r request) {
 
 // createLocked creates an empty cart. It ignores any lines in the request.
 func (s *Server) createLocked(w http.ResponseWriter, r request) {
-	var create api.CartCreate
+	var create client.CartCreate
 	if json.Unmarshal(r.body, &create) != nil {
 		WriteProblem(w, http.StatusBadRequest, "malformed-request")
 		return
@@ -231,7 +231,7 @@ func (s *Server) createLocked(w http.ResponseWriter, r request) {
 	s.Created++
 	setContext(w, c.Context(0))
 	w.WriteHeader(http.StatusCreated)
-	writeJSON(w, api.CreatedCart{ID: c.ID, Currency: create.Currency, Token: Token(c.ID)})
+	writeJSON(w, client.CreatedCart{ID: c.ID, Currency: create.Currency, Token: Token(c.ID)})
 }
 
 func (s *Server) writeLocked(w http.ResponseWriter, r request, c *Cart) {
@@ -252,7 +252,7 @@ func (s *Server) writeLocked(w http.ResponseWriter, r request, c *Cart) {
 		s.executeLocked(r.node, c, operations)
 	}
 	if shown := s.showLocked(w, r.node, c); r.resource == "operations" {
-		writeJSON(w, api.OperationResults{Cart: shown})
+		writeJSON(w, client.OperationResults{Cart: shown})
 	} else {
 		writeJSON(w, shown)
 	}
@@ -292,10 +292,10 @@ func (s *Server) hasContextLocked(n *Node, c *Cart, context string) bool {
 }
 
 // showLocked sets the context headers and returns c as node n shows it.
-func (s *Server) showLocked(w http.ResponseWriter, n *Node, c *Cart) api.Cart {
+func (s *Server) showLocked(w http.ResponseWriter, n *Node, c *Cart) client.Cart {
 	if s.regions != nil {
 		setContext(w, c.regionalContext(n.region))
-		return api.Cart{ID: c.ID, TotalQuantity: int64(c.units[n.region])}
+		return client.Cart{ID: c.ID, TotalQuantity: int64(c.units[n.region])}
 	}
 	setContext(w, c.Context(0))
 	shown := c.view(c.Lines)
@@ -350,7 +350,7 @@ func WriteProblem(w http.ResponseWriter, status int, name string) {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(status)
-	writeJSON(w, api.Problem{Type: "/problems/" + name, Title: name, Status: status, Detail: "the fake says so"})
+	writeJSON(w, client.Problem{Type: "/problems/" + name, Title: name, Status: status, Detail: "the fake says so"})
 }
 
 func setContext(w http.ResponseWriter, context string) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/api/shop"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
@@ -22,7 +22,7 @@ func startTransfer(t *testing.T, p *harness.Process) (path, page string) {
 	purchase := p.NewPurchase()
 	path = "/v1/checkouts/" + harness.Expect(t, http.StatusCreated, p, "POST", purchase.Path()+"/checkout", "", purchase.Opening...).Cart.ID
 	paying := harness.Expect(t, http.StatusOK, p, "POST", path+"/pay", harness.PayByTransfer)
-	return path, *harness.Decode[api.PaymentResult](t, paying).URL
+	return path, *harness.Decode[client.PaymentResult](t, paying).URL
 }
 
 func TestBackupCarriesWatches(t *testing.T) {

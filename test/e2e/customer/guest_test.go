@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/privacy"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -37,9 +37,9 @@ func TestGuestErasureInTwoRegions(t *testing.T) {
 	}
 	awaitReminders := func(name string, carts ...harness.HeldCart) {
 		harness.Await(t, name+"'s carts and reminders are found", func() bool {
-			export := harness.Decode[api.GuestExport](t, us.Insist("GET", "/v1/guests?email="+name+"@shop.example", ""))
+			export := harness.Decode[client.GuestExport](t, us.Insist("GET", "/v1/guests?email="+name+"@shop.example", ""))
 			unreported := func(c harness.HeldCart) bool {
-				return !slices.ContainsFunc(export.Events, func(e api.QueuedEvent) bool { return e.CartID == c.ID })
+				return !slices.ContainsFunc(export.Events, func(e client.QueuedEvent) bool { return e.CartID == c.ID })
 			}
 			return len(export.Carts) == len(carts) && !slices.ContainsFunc(carts, unreported)
 		})

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
 )
@@ -51,8 +51,8 @@ func TestOfficeTickets(t *testing.T) {
 	d.wantWords(d.command(0, "checkouts", "list", "--payment-reference", "pi_monday"), opened.Cart.ID)
 
 	checkoutQuotes.Store(0)
-	messages := func() []api.Message {
-		return harness.Decode[api.Obstacles](t, d.Insist("GET", late+"/obstacles", "", m.Office...)).Messages
+	messages := func() []client.Message {
+		return harness.Decode[client.Obstacles](t, d.Insist("GET", late+"/obstacles", "", m.Office...)).Messages
 	}
 	if got := messages(); len(got) != 1 || got[0].Code != "hold_unavailable" {
 		t.Errorf("got %+v, want hold_unavailable", got)

@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cli"
 	"cartd/internal/demo"
 	"cartd/internal/demo/history"
@@ -84,7 +84,7 @@ func (d *demonstration) change(method, path, body string) (s demo.State) {
 }
 
 // add adds a unit to a cart at a node.
-func (d *demonstration) add(node, id string) (c api.Cart) {
+func (d *demonstration) add(node, id string) (c client.Cart) {
 	d.t.Helper()
 	if status := d.call("POST", "/demo/nodes/"+node+"/v1/carts/"+id+"/line-items", `{"sku":"TEE"}`, &c); status != http.StatusOK {
 		d.t.Fatalf("add at %s: %d", node, status)
@@ -94,7 +94,7 @@ func (d *demonstration) add(node, id string) (c api.Cart) {
 
 // quantity returns the cart's total quantity at a node.
 func (d *demonstration) quantity(node, id string) int64 {
-	var c api.Cart
+	var c client.Cart
 	d.call("GET", "/demo/nodes/"+node+"/v1/carts/"+id, "", &c)
 	return c.TotalQuantity
 }
@@ -147,7 +147,7 @@ func TestDemo(t *testing.T) {
 	t.Setenv("TMPDIR", dir)
 	d := startDemonstration(t, "--regions", "eu,us")
 
-	var c api.Cart
+	var c client.Cart
 	if status := d.call("POST", "/demo/nodes/eu-1/v1/carts", `{"currency":"EUR"}`, &c); status != http.StatusCreated {
 		t.Fatal(status)
 	}
@@ -181,7 +181,7 @@ func TestDemo(t *testing.T) {
 	if got := d.quantity("eu-2", c.ID); got != 4 {
 		t.Errorf("the surviving node shows %d units, want 4", got)
 	}
-	var down api.Problem
+	var down client.Problem
 	if status := d.call("GET", "/demo/nodes/eu-1/v1/carts/"+c.ID, "", &down); status != http.StatusServiceUnavailable || down.Type != "/problems/node-down" {
 		t.Errorf("killed node: got %d %+v, want 503 node-down", status, down)
 	}
@@ -215,7 +215,7 @@ func TestDemo(t *testing.T) {
 func TestDemoKeepsCarts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	var c api.Cart
+	var c client.Cart
 	for i := range 2 {
 		d := startDemonstration(t, "--regions", "eu,us", "--no-load", "--data-dir", dir)
 		if i == 0 {

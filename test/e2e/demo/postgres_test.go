@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/demo"
 	"cartd/internal/demo/history"
 	"cartd/internal/node"
@@ -43,7 +43,7 @@ func (d *demonstration) logFile() string {
 // create creates an empty cart at eu-1.
 func (d *demonstration) create() (id string) {
 	d.t.Helper()
-	var c api.Cart
+	var c client.Cart
 	if status := d.call("POST", "/demo/nodes/eu-1/v1/carts", `{"currency":"EUR"}`, &c); status != http.StatusCreated {
 		d.t.Fatalf("create a cart: %d", status)
 	}

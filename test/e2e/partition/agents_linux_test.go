@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
 )
@@ -88,7 +88,7 @@ func TestAgentsAcrossAPartition(t *testing.T) {
 	harness.Expect(t, http.StatusOK, eu, "PATCH", recipient.Path(), details, recipient.As...)
 	opening := append([]string{"Cart-Context", eu.Must("GET", recipient.Path(), "", recipient.As...).Header.Get("Cart-Context")}, recipient.As...)
 	opened := harness.Expect(t, http.StatusCreated, eu, "POST", recipient.Path()+"/checkout", "", opening...)
-	order := "/v1/checkouts/" + harness.Decode[api.Checkout](t, opened).ID
+	order := "/v1/checkouts/" + harness.Decode[client.Checkout](t, opened).ID
 	harness.Expect(t, http.StatusNotFound, us, "GET", order, "", sender.As...)
 	for i, m := range merges {
 		callAsAgent(w.eu.Node(i%len(w.eu.Machines)).Process, "PUT", "/"+m.agentID, m.request)

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -27,8 +27,8 @@ type eventSource struct {
 	connects atomic.Int64 // number of streams opened
 
 	mu            sync.Mutex
-	cart          api.Cart // from the last event
-	last          string   // id of the last event
+	cart          client.Cart // from the last event
+	last          string      // id of the last event
 	expired       bool
 	errorStatuses []int // statuses other than 200, after which a browser would give up
 	units         []int64

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/base/retry"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
@@ -145,10 +145,10 @@ type wish struct {
 	cart      harness.Response // empty before the first try
 }
 
-var tryLater = &api.Message{PaymentsPending: new(true)}
+var tryLater = &client.Message{PaymentsPending: new(true)}
 
 // try opens a checkout and pays for it. It returns the reason if the payment could not start.
-func (s *flashSale) try(w *wish) (refusal *api.Message) {
+func (s *flashSale) try(w *wish) (refusal *client.Message) {
 	if w.cart.Status == 0 {
 		w.cart = s.send("POST", "/v1/carts", fmt.Sprintf(`{"currency":"EUR","line_items":[{"sku":%q}]}`, w.sku))
 		if w.code != "" {
@@ -175,12 +175,12 @@ func (s *flashSale) try(w *wish) (refusal *api.Message) {
 	switch strings.TrimPrefix(started.Problem.Type, "/problems/") {
 	case "hold-unavailable":
 		s.refusals.Add(1)
-		return &api.Message{PaymentsPending: started.Problem.PaymentsPending, DiscountCode: started.Problem.DiscountCode}
+		return &client.Message{PaymentsPending: started.Problem.PaymentsPending, DiscountCode: started.Problem.DiscountCode}
 	case "checkout-closed", "payment-pending": // it has expired, or a request without a response has started an attempt
 		return tryLater
 	}
 	s.wantSuccess(started, "starting a payment")
-	var attempt api.Payment
+	var attempt client.Payment
 	if json.Unmarshal(started.Body, &attempt) == nil {
 		s.pay(payment{opened.Cart.ID, attempt.Attempt})
 	}
@@ -238,7 +238,7 @@ func (s *flashSale) handleExpiries() {
 // checkSoldOut returns an error unless the ledger, the shop's orders and the provider agree that exactly the limits were sold.
 func (s *flashSale) checkSoldOut() error {
 	for key, limit := range flashLimits {
-		usage := harness.Decode[api.HoldUsage](s.t, s.send("GET", "/v1/holds?key="+key, ""))
+		usage := harness.Decode[client.HoldUsage](s.t, s.send("GET", "/v1/holds?key="+key, ""))
 		if usage.Sold != limit || usage.Pending != 0 {
 			return fmt.Errorf("the ledger has %+v, want %d sold", usage, limit)
 		}

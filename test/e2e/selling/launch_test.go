@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/internal/cartload/result"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
@@ -91,8 +91,8 @@ func (s *launchSite) call(t *testing.T, n *harness.ClusterNode, method, path, bo
 	return a
 }
 
-func (s *launchSite) usage(t *testing.T, sku string) api.HoldUsage {
-	return harness.Decode[api.HoldUsage](t, s.call(t, s.nodes[0], "GET", "/v1/holds?key=sku:"+sku, ""))
+func (s *launchSite) usage(t *testing.T, sku string) client.HoldUsage {
+	return harness.Decode[client.HoldUsage](t, s.call(t, s.nodes[0], "GET", "/v1/holds?key=sku:"+sku, ""))
 }
 
 // TestLaunch rehearses launches with cartload.
@@ -122,8 +122,8 @@ func (s *launchSite) testSellOut(t *testing.T) {
 
 func (s *launchSite) testLateShoppers(t *testing.T) {
 	soldOutAt := func(n *harness.ClusterNode) bool {
-		list := harness.Decode[api.AvailabilityList](t, s.call(t, n, "GET", "/v1/availability?currency=EUR&sku=SHOE", ""))
-		return list.Items[0].Status == api.AvailabilityStatusSoldOut
+		list := harness.Decode[client.AvailabilityList](t, s.call(t, n, "GET", "/v1/availability?currency=EUR&sku=SHOE", ""))
+		return list.Items[0].Status == client.AvailabilityStatusSoldOut
 	}
 	for _, n := range s.nodes {
 		harness.Await(t, "a node reports the sell-out", func() bool { return soldOutAt(n) })
@@ -133,8 +133,8 @@ func (s *launchSite) testLateShoppers(t *testing.T) {
 	for ; shoppers < 100 || time.Since(began) < 3*time.Second; shoppers++ {
 		n := s.nodes[shoppers%len(s.nodes)]
 		soldOutAt(n)
-		cart := harness.Decode[api.Cart](t, s.call(t, n, "POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"SHOE"}]}`))
-		quoted := harness.Decode[struct{ Quote api.Quote }](t, s.call(t, n, "POST", "/v1/carts/"+cart.ID+"/quote", ""))
+		cart := harness.Decode[client.Cart](t, s.call(t, n, "POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"SHOE"}]}`))
+		quoted := harness.Decode[struct{ Quote client.Quote }](t, s.call(t, n, "POST", "/v1/carts/"+cart.ID+"/quote", ""))
 		if m := quoted.Quote.Messages; len(m) != 1 || m[0].Code != "sales_limit_exceeded" {
 			t.Fatalf("got the messages %+v", m)
 		}

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
 	"cartd/api/client"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -27,9 +26,9 @@ func openPriced(t *testing.T, p *harness.Process) (path string) {
 	return path
 }
 
-func paymentResult(t *testing.T, p *harness.Process, path, body string) api.PaymentResult {
+func paymentResult(t *testing.T, p *harness.Process, path, body string) client.PaymentResult {
 	t.Helper()
-	return harness.Decode[api.PaymentResult](t, harness.Expect(t, http.StatusOK, p, "POST", path, body))
+	return harness.Decode[client.PaymentResult](t, harness.Expect(t, http.StatusOK, p, "POST", path, body))
 }
 
 func TestDevNodeSellsThroughItsTestBank(t *testing.T) {
@@ -44,7 +43,7 @@ func TestDevNodeSellsThroughItsTestBank(t *testing.T) {
 	if got, want := response.Request.URL.String(), site+"/elements?cartd_checkout="+strings.TrimPrefix(checkout, "/v1/checkouts/"); got != want {
 		t.Errorf("the shopper returned to %s, want %s", got, want)
 	}
-	if got := paymentResult(t, p, checkout+"/settle", ""); got.Status != api.PaymentResultStatusCompleted || *got.Checkout.OrderID == "" {
+	if got := paymentResult(t, p, checkout+"/settle", ""); got.Status != client.PaymentResultStatusCompleted || *got.Checkout.OrderID == "" {
 		t.Errorf("got %+v, want an order", got)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/test/internal/harness"
 )
 
@@ -72,7 +72,7 @@ func TestBadResponses(t *testing.T) {
 				const total = 2*harness.ShopPrice + harness.ShopShipping
 
 				quote, opening := n.Quote(c)
-				if quote.Total != nil || !slices.ContainsFunc(quote.Messages, func(m api.Message) bool { return m.Code == "pricing_unavailable" }) {
+				if quote.Total != nil || !slices.ContainsFunc(quote.Messages, func(m client.Message) bool { return m.Code == "pricing_unavailable" }) {
 					t.Errorf("got the quote %+v, want pricing_unavailable and no total", quote)
 				}
 				if a := n.Must("POST", c.Path()+"/checkout", harness.ExpectedTotal(total), opening...); a.Problem.Type != "/problems/pricing-unavailable" {
@@ -89,7 +89,7 @@ func TestBadResponses(t *testing.T) {
 					return quote.Total != nil
 				})
 				opened := harness.Expect(t, http.StatusCreated, &n.Process, "POST", c.Path()+"/checkout", harness.ExpectedTotal(total), opening...)
-				if got := harness.Decode[api.Checkout](t, opened).Total; quote.Total.Amount != total || got == nil || got.Amount != total {
+				if got := harness.Decode[client.Checkout](t, opened).Total; quote.Total.Amount != total || got == nil || got.Amount != total {
 					t.Errorf("quoted %d and opened %s, want %d", quote.Total.Amount, opened.Body, total)
 				}
 			})

@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/cart/rules"
 )
 
 // GuestCart is a guest cart with its token, its URL path and the context of its creation.
 type GuestCart struct {
-	api.CreatedCart
+	client.CreatedCart
 	Path, Context string
 }
 
@@ -34,7 +34,7 @@ func NewGuestCart(t testing.TB, at *Process) GuestCart {
 // Ticket returns a ticket for the cart's event stream, issued by the given node.
 func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 	t.Helper()
-	var made api.Ticket
+	var made client.Ticket
 	a := Expect(t, http.StatusCreated, at, "POST", c.Path+"/events/tickets", "", "Cart-Token", c.Token)
 	if err := json.Unmarshal(a.Body, &made); err != nil {
 		t.Fatal(err)

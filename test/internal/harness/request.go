@@ -18,7 +18,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"cartd/api"
+	"cartd/api/client"
 )
 
 // Response is an HTTP response, with its body decoded as a cart or a problem.
@@ -27,8 +27,8 @@ type Response struct {
 	Header  http.Header
 	Closes  bool // the server closes the connection after this response
 	Body    []byte
-	Cart    api.CreatedCart
-	Problem api.Problem
+	Cart    client.CreatedCart
+	Problem client.Problem
 }
 
 // mayBeTimeout reports whether the response is one that healthy nodes return if the machine stalls during a request.

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"cartd/api"
+	"cartd/api/client"
 	"cartd/api/shop"
 	"cartd/internal/testutil/filetest"
 )
@@ -107,8 +107,8 @@ func ExpectedTotal(amount int64) string {
 }
 
 // Quote requests a quote for the cart. It returns the quote, and the headers that open a checkout for the quoted cart.
-func (p *Process) Quote(c HeldCart, headers ...string) (quote api.Quote, opening []string) {
+func (p *Process) Quote(c HeldCart, headers ...string) (quote client.Quote, opening []string) {
 	p.T.Helper()
 	a := Expect(p.T, http.StatusOK, p, "POST", c.Path()+"/quote", "", append(headers, c.As...)...)
-	return Decode[api.QuotedCart](p.T, a).Quote, append([]string{"Cart-Context", a.Header.Get("Cart-Context")}, c.As...)
+	return Decode[client.QuotedCart](p.T, a).Quote, append([]string{"Cart-Context", a.Header.Get("Cart-Context")}, c.As...)
 }
