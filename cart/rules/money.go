@@ -2,6 +2,8 @@ package rules
 
 import (
 	"strings"
+
+	"cartd/internal/base/currency"
 )
 
 // Money is an amount in minor units of a currency.
@@ -43,12 +45,4 @@ func CheckCurrency(code string) error {
 
 // Decimals returns the number of decimal places of a currency according to ISO 4217, and whether the currency is
 // supported.
-func Decimals(currency string) (digits int, ok bool) {
-	switch currency {
-	case "BIF", "CLP", "DJF", "GNF", "ISK", "JPY", "KMF", "KRW", "PYG", "RWF", "UGX", "VND", "VUV", "XAF", "XOF", "XPF":
-		return 0, true
-	case "BHD", "IQD", "JOD", "KWD", "LYD", "OMR", "TND":
-		return 3, true
-	}
-	return 2, isCurrency[currency]
-}
+func Decimals(code string) (digits int, ok bool) { return currency.Decimals(code), isCurrency[code] }
