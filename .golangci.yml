@@ -186,6 +186,8 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/internal/base/currency$
+            - cartd/internal/base/fixedpoint$
             - github.com/oapi-codegen/runtime
             - go.yaml.in/yaml/v3
         shop:

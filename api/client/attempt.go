@@ -24,13 +24,11 @@ const (
 	shopTimeout = 30 * time.Second
 	// maxResponseSize is the maximum size of a response body, in bytes. A cart of 10,000 lines is smaller.
 	maxResponseSize = 64 << 20
-	// problemPrefix precedes the name in the type of every cartd problem.
-	problemPrefix = "/problems/"
 )
 
 // exchange makes one attempt at r and reads the response body, unless the response is an event stream. If the error was
 // caused by a response, that response is returned too.
-func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
+func (s sender) exchange(r *http.Request) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	timeout := idleTimeout
 	if waitsForShop(r) {
@@ -154,18 +152,4 @@ func retryAfter(response *http.Response) (time.Duration, bool) {
 		now = time.Now()
 	}
 	return max(0, at.Sub(now)), true
-}
-
-// problemName returns the name of the Problem in err, such as "cart-not-found", or "" if there is none.
-func problemName(err error) string {
-	var p *Problem
-	if !errors.As(err, &p) {
-		return ""
-	}
-	return strings.TrimPrefix(p.Type, problemPrefix)
-}
-
-// Error returns the problem's name and detail.
-func (p *Problem) Error() string {
-	return "cartd: " + strings.TrimPrefix(p.Type, problemPrefix) + ": " + p.Detail
 }

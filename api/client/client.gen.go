@@ -206,8 +206,11 @@ type Cart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
 	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
 	// fields are omitted from responses.
-	BillingAddress *Address  `json:"billing_address,omitempty"`
-	CreatedAt      time.Time `json:"created_at"`
+	BillingAddress *Address `json:"billing_address,omitempty"`
+
+	// Context identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+	Context   string    `json:"-"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
@@ -472,8 +475,11 @@ type CreatedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
 	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
 	// fields are omitted from responses.
-	BillingAddress *Address  `json:"billing_address,omitempty"`
-	CreatedAt      time.Time `json:"created_at"`
+	BillingAddress *Address `json:"billing_address,omitempty"`
+
+	// Context identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+	Context   string    `json:"-"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
@@ -890,8 +896,11 @@ type MergedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
 	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
 	// fields are omitted from responses.
-	BillingAddress *Address  `json:"billing_address,omitempty"`
-	CreatedAt      time.Time `json:"created_at"`
+	BillingAddress *Address `json:"billing_address,omitempty"`
+
+	// Context identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+	Context   string    `json:"-"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
@@ -1420,8 +1429,11 @@ type QuotedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
 	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
 	// fields are omitted from responses.
-	BillingAddress *Address  `json:"billing_address,omitempty"`
-	CreatedAt      time.Time `json:"created_at"`
+	BillingAddress *Address `json:"billing_address,omitempty"`
+
+	// Context identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+	Context   string    `json:"-"`
+	CreatedAt time.Time `json:"created_at"`
 
 	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//

@@ -1,24 +1,40 @@
-// Package client provides a Go client for the cartd HTTP API.
+// Package client provides a Go client for the cartd HTTP API. Its request and response types are generated from the OpenAPI
+// document. Choose by what your program does:
 //
-// The request and response types and the methods of [ClientWithResponses] are generated from the OpenAPI document. A
-// [Session] adds credentials, causal consistency and retries. Install it with [WithHTTPClient]:
+//   - A back end or a job, with an API key and many carts, uses a [BackEnd].
+//   - A server that renders a shop's pages uses the Storefront of package shop, which adds cookies and logins to a BackEnd.
+//   - An app that keeps one shopper's cart uses a [Session].
+//
+// # Back ends
+//
+// A [BackEnd] is safe for concurrent use. It retries failed requests with the same Idempotency-Key, so that each write is applied
+// once. Its methods return the body of the response:
+//
+//	backEnd, err := client.NewBackEnd("http://127.0.0.1:8080", apiKey)
+//	cart, err := backEnd.CreateCart(ctx, client.CartCreate{Currency: "EUR", LineItems: []client.LineItemAdd{{SKU: "MUG"}}})
+//	quoted, err := backEnd.QuoteCart(ctx, cart.ID, client.Seen(cart.Context))
+//	checkout, err := backEnd.OpenCheckout(ctx, cart.ID, client.Seen(quoted.Context), client.ExpectQuote(quoted.Quote))
+//
+// To set other headers, such as If-Match or Cart-Durability, pass [Header] to a method.
+//
+// # Errors
+//
+// If the server rejects a request of a [BackEnd] or a [Session], the method returns an error that wraps a [*Problem]:
+//
+//	if client.ProblemTypeOf(err) == client.ProblemLineLimit {
+//		// The cart is full.
+//	}
+//
+// # Sessions
+//
+// A [Session] tracks one cart for one goroutine. It sends the cart's token and the latest Cart-Context with each request, and retries
+// like a BackEnd. Install it in a [ClientWithResponses], whose methods return the body in the field JSON200 or JSON201:
 //
 //	session := new(client.Session)
 //	carts, err := client.NewClientWithResponses("http://127.0.0.1:8080", client.WithHTTPClient(session))
 //
-// A session tracks one cart. It sends the cart's token and the latest Cart-Context with each request, and retries
-// failed requests with the same Idempotency-Key, so that each write is applied once. To set other headers, such as
-// If-Match or Cart-Durability, pass [Header] to a method.
-//
-// # Errors
-//
-// The body of a successful response is in its JSON200 or JSON201 field. If the server rejects a request, the method
-// returns an error that wraps a [*Problem]:
-//
-//	var problem *client.Problem
-//	if errors.As(err, &problem) && problem.Type == "/problems/line-limit" {
-//		// The cart is full.
-//	}
+// Without a session, a ClientWithResponses only sends requests: it does not retry, and the caller must check each response's status.
+// The remaining sections name its methods. BackEnd has the same ones, without the suffix WithResponse.
 //
 // # Updating and following a cart
 //
@@ -28,8 +44,8 @@
 // # Customers
 //
 // To log a customer in, set [Session.JWT]. Then call [Session.Merge] to merge the guest cart into the customer's cart,
-// or [ClientWithResponses.GetMyCartWithResponse] if there is no guest cart. A server that renders pages for shoppers
-// sets [Session.ShopperKey], and [Session.Customer] instead of the JWT.
+// or [ClientWithResponses.GetMyCartWithResponse] if there is no guest cart. A server with an API key sets
+// [Session.ShopperKey] and [Session.Customer] instead of the JWT, or calls [BackEnd.ForCustomer].
 //
 // # Quotes and checkout
 //

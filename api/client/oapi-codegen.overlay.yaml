@@ -70,6 +70,14 @@ actions:
   # A body would change the signatures of released methods. Callers add it with Opening or SelectLines.
   - target: $.paths['/v1/carts/{cart_id}/checkout', '/v1/carts/{cart_id}/quote'].post.requestBody
     remove: true
+  # A BackEnd keeps no state, so it returns the Cart-Context header with the cart.
+  - target: $.components.schemas.Cart.properties
+    update:
+      context:
+        description: identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+        type: string
+        x-go-json-ignore: true
+        x-go-type-skip-optional-pointer: true
   # Go-specific documentation.
   - target: $.paths['/v1/carts/{cart_id}/events'].get
     update:

@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,7 +40,7 @@ func TestOpeningIsNeverWeakened(t *testing.T) {
 					t.Fatal(err)
 				}
 				_, err = carts.OpenCheckoutWithResponse(t.Context(), "x", test.opening)
-				if problemName(err) != test.problem || (err == nil) != (test.problem == "") {
+				if strings.TrimPrefix(ProblemTypeOf(err), problemPrefix) != test.problem || (err == nil) != (test.problem == "") {
 					t.Errorf("got error %v, want %q", err, test.problem)
 				}
 				var bodies []string

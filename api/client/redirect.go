@@ -13,8 +13,8 @@ const maxRedirects = 10
 // CheckRedirect is a redirect policy for an [http.Client]. It removes the Cart-Token header from redirects to another
 // host or port, or from HTTPS to HTTP, because net/http does not know that the header is a secret.
 //
-// A [Session] applies this policy automatically if its HTTP field is nil or an *http.Client. Set it explicitly if you
-// wrap the client in another type.
+// A [Session] or [BackEnd] applies this policy automatically if its HTTP field is nil or an *http.Client. Set it explicitly
+// if you wrap the client in another type.
 func CheckRedirect(next *http.Request, via []*http.Request) error {
 	if len(via) >= maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
@@ -34,15 +34,15 @@ func withholdToken(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// doer returns the HTTP client for the session's requests, with the token-protecting redirect policy added. If the
+// doer returns the HTTP client for the request, with the token-protecting redirect policy added. If the
 // client has its own policy, that policy runs afterward and makes the final decision.
-func (s *Session) doer() HttpRequestDoer {
-	given, ok := s.HTTP.(*http.Client)
+func (s sender) doer() HttpRequestDoer {
+	given, ok := s.http.(*http.Client)
 	switch {
-	case s.HTTP == nil:
+	case s.http == nil:
 		given = http.DefaultClient
 	case !ok:
-		return s.HTTP
+		return s.http
 	}
 	guarded := *given
 	guarded.CheckRedirect = CheckRedirect

@@ -45,7 +45,7 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 				t.Errorf("%s: unexpected requests: %+v", chain, server.got)
 			}
 			// A 404 for a request whose token was withheld must not be reported as a missing cart.
-			if err == nil || (problemName(err) == "cart-not-found") != kept {
+			if err == nil || (ProblemTypeOf(err) == ProblemCartNotFound) != kept {
 				t.Errorf("%s: %v", chain, err)
 			}
 		}

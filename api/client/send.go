@@ -20,10 +20,7 @@ func (c *ClientWithResponses) send(
 	if !ok {
 		return nil, nil, errors.New("this method requires a client from NewClientWithResponses")
 	}
-	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(base.Server, "/")+path, nil)
-	if err == nil && body != nil {
-		err = setBody(r, body)
-	}
+	r, err := newRequest(ctx, method, strings.TrimSuffix(base.Server, "/")+path, body)
 	if err == nil {
 		err = base.applyEditors(ctx, r, editors)
 	}
@@ -40,6 +37,15 @@ func (c *ClientWithResponses) send(
 		err = checkSelection(r, content) // the client may have no Session
 	}
 	return response, content, err
+}
+
+// newRequest returns a request with body as JSON, or without a body if it is nil.
+func newRequest(ctx context.Context, method, url string, body any) (*http.Request, error) {
+	r, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil || body == nil {
+		return r, err
+	}
+	return r, setBody(r, body)
 }
 
 // expand replaces each {name} in a path with an escaped parameter.

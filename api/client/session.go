@@ -1,32 +1,18 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
-	mathrand "math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 )
 
-const (
-	// defaultRetryTimeout is how long a request is retried if it has no deadline and Session.Patience is zero.
-	defaultRetryTimeout = 10 * time.Second
-	// The delay between attempts doubles from minBackoff to maxBackoff. It is jittered so that clients that failed
-	// together do not retry together.
-	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
-	// overloadJitter is the range of the jitter after an overloaded node's Retry-After. Such a node refuses many clients
-	// at once, and the first backoffs are too short to spread them.
-	overloadJitter = time.Second
-)
-
 // A Session sends one client's requests for one cart: a cart that it creates, the cart whose Token it has, or a
-// customer's cart. It implements [HttpRequestDoer].
+// customer's cart. It implements [HttpRequestDoer]. A server that handles many carts uses a [BackEnd] instead.
 //
 // The zero value is ready to use. A Session is not safe for concurrent use by multiple goroutines. To resume with the
 // same cart later, save Token and Context.
@@ -69,91 +55,24 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		if r.Header.Get("Cart-Context") == "" {
 			r.Header.Del("Prefer") // without a context, the server cannot check that a minimal response would update the copy
 		}
-		if r.Method != http.MethodGet {
-			setDefault(r.Header, "Idempotency-Key", rand.Text())
-		}
 	}
-	retryCtx, cancel := s.retryContext(r.Context())
-	defer cancel()
-	var previous error    // error of the previous attempt
-	maybeApplied := false // whether an earlier attempt may have taken effect
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		response, body, err := s.exchange(r)
-		switch {
-		case err == nil:
-			if err := checkSelection(r, body); err != nil {
-				return nil, err
-			}
-			return response, s.updateFrom(r, response, body)
-		case includesCart(err), problemName(err) == "customer-erased": // customer-erased clears the context, because the next cart is a new one
-			s.Context = response.Header.Get("Cart-Context")
-			return nil, err
-		case maybeApplied && erases(r) && problemName(err) == "cart-not-found":
-			return &http.Response{
-				Status: "204 No Content", StatusCode: http.StatusNoContent, Header: response.Header, Body: http.NoBody, Request: r,
-			}, nil
-		case r.Context().Err() != nil && previous != nil:
-			return nil, fmt.Errorf("%w; previous error: %w", err, previous)
-		}
-		delay, hasRetryAfter := retryAfter(response)
-		temporary := hasRetryAfter || isTransient(response, err)
-		if pays(r) && problemName(err) == "checkout-unavailable" {
-			return nil, err // if the shop cannot create payments, each repeat would use up one of the checkout's attempts
-		}
-		if !temporary || !outlasts(retryCtx, delay) || !repeatable(r) {
-			return nil, err
-		}
-		if !sleep(retryCtx, delay+jitter(backoff, err)) {
-			if cause := context.Cause(r.Context()); cause != nil {
-				return nil, fmt.Errorf("%w; previous error: %w", cause, err)
-			}
-			return nil, err
-		}
-		if err := rewind(r); err != nil {
-			return nil, err
-		}
-		problem := problemName(err)
-		previous, maybeApplied = err, maybeApplied || problem == "" || problem == "not-durable"
-	}
-}
 
-// jitter returns the random part of the delay after an attempt that failed with err.
-func jitter(backoff time.Duration, err error) time.Duration {
-	if problemName(err) == "overloaded" {
-		return mathrand.N(overloadJitter)
+	response, body, err := sender{http: s.HTTP, patience: s.Patience}.send(r)
+	if err == nil {
+		return response, s.updateFrom(r, response, body)
 	}
-	return backoff/2 + mathrand.N(backoff/2)
-}
-
-// retryContext returns a context that is done when Do should stop retrying.
-func (s *Session) retryContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	timeout := s.Patience
-	if _, ends := ctx.Deadline(); timeout == 0 && ends {
-		return ctx, func() {}
+	// customer-erased clears the context, because the next cart is a new one.
+	replacesContext := includesCart(err) || ProblemTypeOf(err) == ProblemCustomerErased
+	if replacesContext && response != nil {
+		s.Context = response.Header.Get("Cart-Context")
 	}
-	return context.WithTimeout(ctx, cmp.Or(timeout, defaultRetryTimeout))
+	return nil, err
 }
 
 // includesCart reports whether err is a Problem that contains the current cart.
 func includesCart(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && p.Cart != nil
-}
-
-// creates reports whether r creates a cart.
-func creates(r *http.Request) bool {
-	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/carts")
-}
-
-// pays reports whether r starts or continues a payment through the shop's payment endpoint.
-func pays(r *http.Request) bool {
-	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pay")
-}
-
-// erases reports whether r erases a cart.
-func erases(r *http.Request) bool {
-	_, id, found := strings.Cut(r.URL.Path, "/v1/carts/")
-	return r.Method == http.MethodDelete && found && !strings.Contains(id, "/")
 }
 
 // updateFrom updates the session's token and context from a successful response.
@@ -182,37 +101,6 @@ func (s *Session) updateFrom(r *http.Request, response *http.Response, body []by
 	return nil
 }
 
-// repeatable reports whether r's body can be sent again.
-func repeatable(r *http.Request) bool {
-	return r.Body == nil || r.Body == http.NoBody || r.GetBody != nil
-}
-
-// rewind resets the body of a repeatable request for the next attempt.
-func rewind(r *http.Request) (err error) {
-	if r.GetBody != nil {
-		r.Body, err = r.GetBody()
-	}
-	return err
-}
-
-// outlasts reports whether ctx's deadline is more than d away. ctx must have a deadline.
-func outlasts(ctx context.Context, d time.Duration) bool {
-	deadline, _ := ctx.Deadline()
-	return time.Until(deadline) > d
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // setDefault sets a header, unless value is empty or h already has that header.
 func setDefault(h http.Header, name, value string) {
 	if value != "" && h.Get(name) == "" {
@@ -224,6 +112,16 @@ func setDefault(h http.Header, name, value string) {
 func Header(name, value string) RequestEditorFn {
 	return func(_ context.Context, r *http.Request) error {
 		r.Header.Set(name, value)
+		return nil
+	}
+}
+
+// Query returns a [RequestEditorFn] that sets a query parameter on one request.
+func Query(name, value string) RequestEditorFn {
+	return func(_ context.Context, r *http.Request) error {
+		query := r.URL.Query()
+		query.Set(name, value)
+		r.URL.RawQuery = query.Encode()
 		return nil
 	}
 }
@@ -299,19 +197,11 @@ func (c *Cart) Update(response *Cart) {
 
 // EraseLineOptions is a [RequestEditorFn] that makes the erasure of a customer, a guest or a checkout remove the line options
 // of all closed checkouts. By default, an order keeps them until its webhook has been delivered.
-func EraseLineOptions(_ context.Context, r *http.Request) error {
-	setEraseOptions(r, "true")
-	return nil
+func EraseLineOptions(ctx context.Context, r *http.Request) error {
+	return Query("erase_options", "true")(ctx, r)
 }
 
 // KeepLineOptions is a [RequestEditorFn] that makes the erasure of a customer, a guest or a checkout keep all line options.
-func KeepLineOptions(_ context.Context, r *http.Request) error {
-	setEraseOptions(r, "false")
-	return nil
-}
-
-func setEraseOptions(r *http.Request, value string) {
-	query := r.URL.Query()
-	query.Set("erase_options", value)
-	r.URL.RawQuery = query.Encode()
+func KeepLineOptions(ctx context.Context, r *http.Request) error {
+	return Query("erase_options", "false")(ctx, r)
 }

@@ -122,7 +122,7 @@ func TestSessionUnderOverload(t *testing.T) {
 			session := &Session{HTTP: server, Token: "token", Context: "before"}
 			carts := &Client{Server: "http://cartd.example/", Client: session}
 			_, err := (&ClientWithResponses{carts}).AddLineItemWithResponse(t.Context(), "x", LineItemAdd{SKU: "A"})
-			if problemName(err) != "overloaded" || session.Token != "token" || session.Context != "before" {
+			if ProblemTypeOf(err) != ProblemOverloaded || session.Token != "token" || session.Context != "before" {
 				t.Fatalf("got error %v and session %+v, want the refusal and an unchanged session", err, session)
 			}
 			for i, retry := range server.got[1:] {
@@ -351,7 +351,7 @@ func TestSessionErasesOnce(t *testing.T) {
 				if done := err == nil && erased.StatusCode() == http.StatusNoContent; done != test.erased {
 					t.Errorf("%+v, %v", erased, err)
 				}
-				if _, err := carts.ClearLineItemsWithResponse(t.Context(), "x"); problemName(err) != "cart-not-found" {
+				if _, err := carts.ClearLineItemsWithResponse(t.Context(), "x"); ProblemTypeOf(err) != ProblemCartNotFound {
 					t.Errorf("clearing a missing cart: got %v, want cart-not-found", err)
 				}
 			})
@@ -518,7 +518,7 @@ func TestSessionReportsPreviousError(t *testing.T) {
 			if err == nil {
 				response.Body.Close()
 			}
-			if !errors.Is(err, context.DeadlineExceeded) || test.name == "during an attempt" && problemName(err) != "not-durable" || strings.Contains(fmt.Sprint(err), "\n") {
+			if !errors.Is(err, context.DeadlineExceeded) || test.name == "during an attempt" && ProblemTypeOf(err) != ProblemNotDurable || strings.Contains(fmt.Sprint(err), "\n") {
 				t.Errorf("%s: %v", test.name, err)
 			}
 		})

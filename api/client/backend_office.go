@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// ListCarts returns a page of carts. A page can be short, so continue until NextCursor is nil.
+func (b *BackEnd) ListCarts(ctx context.Context, params *ListCartsParams, editors ...RequestEditorFn) (*CartList, error) {
+	r, err := NewListCartsRequest("/", params)
+	if err != nil {
+		return nil, err
+	}
+	return fetch[CartList](ctx, b, call{http.MethodGet, r.URL.RequestURI(), nil, nil, editors})
+}
+
+// ListCheckouts returns a page of checkouts. A page can be short, so continue until NextCursor is nil.
+func (b *BackEnd) ListCheckouts(ctx context.Context, params *ListCheckoutsParams, editors ...RequestEditorFn) (*CheckoutList, error) {
+	r, err := NewListCheckoutsRequest("/", params)
+	if err != nil {
+		return nil, err
+	}
+	return fetch[CheckoutList](ctx, b, call{http.MethodGet, r.URL.RequestURI(), nil, nil, editors})
+}
+
+// ListSalesLimits returns a page of the limited products. Set its filters and cursor with [Query].
+func (b *BackEnd) ListSalesLimits(ctx context.Context, editors ...RequestEditorFn) (*SalesLimitList, error) {
+	return fetch[SalesLimitList](ctx, b, call{http.MethodGet, "/v1/sales-limits", nil, nil, editors})
+}
+
+// ListTasks returns a page of the undelivered orders and open refunds. Set its filters and cursor with [Query].
+func (b *BackEnd) ListTasks(ctx context.Context, editors ...RequestEditorFn) (*TaskList, error) {
+	return fetch[TaskList](ctx, b, call{http.MethodGet, "/v1/tasks", nil, nil, editors})
+}
+
+// ExplainCart returns the writes behind each of a cart's quantities.
+func (b *BackEnd) ExplainCart(ctx context.Context, id CartID, editors ...RequestEditorFn) (*Explanation, error) {
+	return fetch[Explanation](ctx, b, call{http.MethodGet, "/v1/carts/{cart_id}/explanation", []string{id}, nil, editors})
+}
+
+// GetCartObstacles returns the reasons why a cart cannot be ordered.
+func (b *BackEnd) GetCartObstacles(ctx context.Context, id CartID, editors ...RequestEditorFn) (*Obstacles, error) {
+	return fetch[Obstacles](ctx, b, call{http.MethodGet, "/v1/carts/{cart_id}/obstacles", []string{id}, nil, editors})
+}
+
+// ExportCustomer returns a customer's personal data.
+func (b *BackEnd) ExportCustomer(ctx context.Context, id CustomerID, editors ...RequestEditorFn) (*CustomerExport, error) {
+	return fetch[CustomerExport](ctx, b, call{http.MethodGet, "/v1/customers/{customer_id}", []string{id}, nil, editors})
+}
+
+// EraseCustomer erases a customer's personal data.
+func (b *BackEnd) EraseCustomer(ctx context.Context, id CustomerID, editors ...RequestEditorFn) error {
+	return perform(ctx, b, call{http.MethodDelete, "/v1/customers/{customer_id}", []string{id}, nil, editors})
+}
+
+// ExportGuest returns the guests' carts and checkouts that have an email address.
+func (b *BackEnd) ExportGuest(ctx context.Context, email string, editors ...RequestEditorFn) (*GuestExport, error) {
+	return fetch[GuestExport](ctx, b, call{http.MethodGet, "/v1/guests" + query(map[string]any{"email": email}), nil, nil, editors})
+}
+
+// EraseGuest erases the personal data that [BackEnd.ExportGuest] finds.
+func (b *BackEnd) EraseGuest(ctx context.Context, email string, editors ...RequestEditorFn) error {
+	return perform(ctx, b, call{http.MethodDelete, "/v1/guests" + query(map[string]any{"email": email}), nil, nil, editors})
+}
+
+// EraseCheckout erases a checkout's personal data.
+func (b *BackEnd) EraseCheckout(ctx context.Context, id CheckoutID, editors ...RequestEditorFn) (*Checkout, error) {
+	return fetch[Checkout](ctx, b, call{http.MethodPost, "/v1/checkouts/{checkout_id}/erase", []string{id}, nil, editors})
+}
