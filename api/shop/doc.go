@@ -1,5 +1,27 @@
 // Package shop helps a shop's back end work with cartd.
 //
+// # Pages
+//
+// A [Storefront] gives the handlers of a server-rendered shop each visitor's cart. It keeps the cookies, creates a cart at the first
+// add, replaces one that has expired, merges it at a login, and retries:
+//
+//	backEnd, err := client.NewBackEnd(os.Getenv("CARTD_URL"), os.Getenv("CARTD_API_KEY"))
+//	store, err := shop.NewStorefront(backEnd, "EUR")
+//
+//	mux.HandleFunc("POST /add", func(w http.ResponseWriter, r *http.Request) {
+//		shopper := store.Shopper(w, r, customerID(r)) // "" for a guest
+//		cart, err := shopper.Add(r.Context(), client.LineItemAdd{SKU: r.FormValue("sku")})
+//		if problem := shop.Rejection(err); problem != nil {
+//			// Show problem.Detail.
+//		}
+//	})
+//
+// A purchase takes three handlers. The cart page calls [Shopper.Quote], and puts [Shopper.FormState] in its forms. The order form's
+// handler calls [Shopper.OpenCheckout] and [Shopper.Pay], and the page to which the shopper returns calls [Shopper.Settle].
+// examples/go in cartd's repository is a complete shop.
+//
+// # Endpoints
+//
 // [Endpoints] turns functions into the HTTP handlers that cartd calls. The handlers verify each request's signature:
 //
 //	endpoints, err := shop.NewEndpoints(os.Getenv("CARTD_WEBHOOK_SECRET"))

@@ -16,6 +16,7 @@ import (
 	"cartd/cart/checkout"
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 )
 
@@ -35,7 +36,10 @@ type cartd struct {
 	stop    func()
 }
 
-func startCartd() *cartd {
+func startCartd() *cartd { return startCartdWith(nil) }
+
+// startCartdWith starts a server that sells the products of a catalog, which may be nil.
+func startCartdWith(catalog *rules.Catalogue) *cartd {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "carts")
 	must(err)
@@ -43,7 +47,11 @@ func startCartd() *cartd {
 	must(err)
 	sales, err := ledger.Open(ctx, dir, sqlledger.Options{})
 	must(err)
-	carts := cart.New(cart.Options{Store: store})
+	options := cart.Options{Store: store, CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }}
+	if catalog != nil {
+		options.Catalogue = func() *rules.Catalogue { return catalog }
+	}
+	carts := cart.New(options)
 	key := api.NewKey()
 	keys, err := api.ParseKeys(api.KeyLine(key, api.Storefront, ""))
 	must(err)

@@ -37,7 +37,8 @@ type PaymentRequest struct {
 	Amount string `json:"amount"`
 	// Fields are the shop's own form fields. They come from the shopper, so check them.
 	Fields map[string]string `json:"fields"`
-	// ClientAddress is the shopper's IP address, if it is known.
+	// ClientAddress is the shopper's IP address. It is empty if a server called pay, as [Shopper.Pay] does; such a server can store
+	// the address under the checkout's ID first.
 	ClientAddress string `json:"client_address"`
 }
 

@@ -1,0 +1,119 @@
+package shop
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"cartd/api/client"
+)
+
+var errNoQuote = errors.New("shop: the form has no quote; put the result of Shopper.FormState, called after Shopper.Quote, in its field " + formField)
+
+// OpenCheckout freezes the lines and the total that the form's page showed. The form must have a [Shopper.FormState] from after
+// [Shopper.Quote]. If the cart, its prices or its address have changed since, the error is [client.ProblemCheckoutConflict]; show the
+// cart again.
+//
+// If the form is submitted again, even after the payment, the result is the same checkout in its current state.
+func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
+	if err := s.checkOrigin(); err != nil {
+		return nil, err
+	}
+	form := s.form()
+	if form.Opening == nil {
+		return nil, errNoQuote
+	}
+	own, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	conflict := reject(client.ProblemCheckoutConflict, http.StatusConflict, cartChanged)
+	isCurrent := own != nil && own.ID == form.CartID
+	var api *client.BackEnd
+	if isCurrent {
+		api = own.api
+	} else if g, ok := s.cookies.guest(form.CartID); ok && g.Bought {
+		api = s.store.backEnd.ForGuest(g.Token) // the form may be the one that bought this cart
+	} else {
+		return nil, conflict
+	}
+
+	quote := client.Quote{ID: form.Opening.QuoteID, Total: form.Opening.Total, LineItemIDs: form.Opening.LineItemIDs}
+	key := deriveKey(form.Key, "checkout")
+	checkout, err := api.OpenCheckout(ctx, form.CartID, client.Seen(form.Context), client.ExpectQuote(quote), withKey(key))
+	if isForeignContext(err) || isGone(err) {
+		return nil, conflict
+	}
+	if err != nil {
+		return nil, err
+	}
+	if isCurrent {
+		s.rememberCheckout(own, checkout)
+	}
+	return checkout, nil
+}
+
+// Checkout returns one of the shopper's checkouts. For another shopper's, the error is [client.ProblemCheckoutNotFound]. A guest can
+// read a completed checkout until the next purchase or the logout.
+func (s *Shopper) Checkout(ctx context.Context, id string) (*client.Checkout, error) {
+	return asOwner(s, id, func(api *client.BackEnd) (*client.Checkout, error) { return forReading(api).GetCheckout(ctx, id) })
+}
+
+// CancelCheckout cancels a checkout that the shopper will not pay, and its pending payment.
+func (s *Shopper) CancelCheckout(ctx context.Context, id string) (*client.Checkout, error) {
+	if err := s.checkOrigin(); err != nil {
+		return nil, err
+	}
+	return asOwner(s, id, func(api *client.BackEnd) (*client.Checkout, error) { return api.CancelCheckout(ctx, id) })
+}
+
+// Pay starts or continues a checkout's payment through the shop's [Endpoints.Payment], which receives fields. If the status is
+// [client.PaymentResultStatusActionRequired], redirect the shopper to the result's URL. Otherwise, handle it as after [Shopper.Settle].
+//
+// Pay can take 30 seconds. It is safe to repeat with the same fields; other fields cancel a pending payment and start a new one.
+func (s *Shopper) Pay(ctx context.Context, checkoutID string, fields map[string]string) (*client.PaymentResult, error) {
+	if err := s.checkOrigin(); err != nil {
+		return nil, err
+	}
+	return asOwner(s, checkoutID, func(api *client.BackEnd) (*client.PaymentResult, error) {
+		return api.PayCheckout(ctx, checkoutID, client.CheckoutPay{Fields: fields})
+	})
+}
+
+// Settle looks up a checkout's payment, and completes the checkout if it is paid. Call it on the page to which the provider sends
+// the shopper back. It never charges the shopper, and is safe to repeat. The result's status says what to show:
+//
+//   - completed: the order. Ship it only after [Webhooks.CheckoutCompleted].
+//   - action-required: a link to the result's URL, where the shopper can still pay.
+//   - processing: a page that reloads in a few seconds.
+//   - unpaid or closed: the result's message, if any, and a link to the cart.
+func (s *Shopper) Settle(ctx context.Context, checkoutID string) (*client.PaymentResult, error) {
+	return asOwner(s, checkoutID, func(api *client.BackEnd) (*client.PaymentResult, error) { return api.SettleCheckout(ctx, checkoutID) })
+}
+
+// asOwner makes a request for a checkout with each of the browser's credentials, until one has access.
+func asOwner[T any](s *Shopper, checkoutID string, request func(*client.BackEnd) (*T, error)) (*T, error) {
+	notFound := reject(client.ProblemCheckoutNotFound, http.StatusNotFound, "There is no such checkout.")
+	if !word.MatchString(checkoutID) {
+		return nil, notFound
+	}
+
+	var owners []*client.BackEnd
+	if s.customer != "" {
+		owners = append(owners, s.store.backEnd.ForCustomer(s.customer))
+	}
+	guests := s.cookies.guests()
+	slices.Reverse(guests) // the latest cart is the most likely
+	for _, g := range guests[:min(len(guests), maxGuests)] {
+		owners = append(owners, s.store.backEnd.ForGuest(g.Token))
+	}
+
+	for _, api := range owners {
+		if result, err := request(api); !isGone(err) {
+			return result, err
+		}
+	}
+	return nil, notFound
+}

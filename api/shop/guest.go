@@ -1,0 +1,145 @@
+package shop
+
+import (
+	"context"
+	"net/http"
+
+	"cartd/api/client"
+)
+
+// loadGuest returns the guest's cart, or nil if there is none.
+//
+// Requests without cookies cannot be told from those of different visitors, so each of a new visitor's concurrent requests creates
+// a cart. loadGuest moves the contents of the later carts into the first.
+func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
+	guests := s.cookies.activeGuests()
+	var gone []guest
+	for i, g := range guests {
+		own, err := s.readGuest(ctx, g)
+		if err == nil {
+			own, err = s.noticeSales(ctx, g, own)
+		}
+		switch {
+		case s.awaitsMerge(err):
+			continue
+		case isGone(err):
+			gone = append(gone, g) // its cookie stays until another cart replaces it, because a region may be cut off
+			continue
+		case err != nil:
+			return nil, err
+		case own == nil:
+			continue
+		}
+
+		for _, replaced := range gone {
+			s.cookies.forget(replaced)
+		}
+		if i == len(guests)-1 {
+			return own, nil
+		}
+		for _, duplicate := range guests[i+1:] {
+			if err := s.absorb(ctx, g, own, duplicate); err != nil {
+				return nil, err
+			}
+		}
+		return s.readGuest(ctx, g) // a concurrent request may have done the moving
+	}
+	return nil, nil
+}
+
+// awaitsMerge reports whether err is about a guest cart whose cookie [Shopper.Merge] still needs, because a merge may be half done.
+func (s *Shopper) awaitsMerge(err error) bool {
+	return s.customer != "" && client.ProblemTypeOf(err) == client.ProblemCartMerged
+}
+
+func (s *Shopper) readGuest(ctx context.Context, g guest) (*ownCart, error) {
+	api := s.store.backEnd.ForGuest(g.Token)
+	cart, err := withContext(s.cookies.context(g.id), func(seen string) (*client.Cart, error) {
+		return forReading(api).GetCart(ctx, g.id, client.Seen(seen))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &ownCart{cart, api, g.id}, nil
+}
+
+// createGuest creates the cart of a guest who has none. origin is the key of the command that needs it.
+func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, error) {
+	created, err := s.store.backEnd.ForGuest("").CreateCart(ctx, client.CartCreate{Currency: s.store.currency})
+	if err != nil {
+		return nil, err
+	}
+	for _, gone := range s.cookies.activeGuests() {
+		s.cookies.forget(gone)
+	}
+	s.cookies.save(guest{id: created.ID, Token: created.Token, Origin: origin})
+	s.cookies.saveContext(created.ID, created.Context)
+
+	cart := &client.Cart{ID: created.ID, Context: created.Context} // enough for the command, whose response has the whole cart
+	return &ownCart{cart, s.store.backEnd.ForGuest(created.Token), created.ID}, nil
+}
+
+// absorb moves the contents of a duplicate into own, which is the cart of first, and erases the duplicate. Its keys make it safe to
+// repeat, also concurrently.
+func (s *Shopper) absorb(ctx context.Context, first guest, own *ownCart, duplicate guest) error {
+	from, err := s.readGuest(ctx, duplicate)
+	if s.awaitsMerge(err) {
+		return nil
+	}
+	if isGone(err) {
+		s.cookies.forget(duplicate)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	if submittedTwice := duplicate.Origin == first.Origin; !submittedTwice {
+		if err := s.copyCart(ctx, own, from.Cart, duplicate.Origin); err != nil {
+			return err
+		}
+	}
+	if err := from.api.EraseCart(ctx, from.ID); err != nil && !isGone(err) {
+		return err
+	}
+	s.cookies.forget(duplicate)
+	return nil
+}
+
+// copyCart adds the contents of a cart to own. It skips what a single cart would have rejected too, as when the two together exceed
+// the stock.
+func (s *Shopper) copyCart(ctx context.Context, own *ownCart, from *client.Cart, origin string) error {
+	if _, err := s.addAll(ctx, own, ItemsOf(from.LineItems), origin); err != nil {
+		return err
+	}
+
+	record := func(cart *client.Cart, err error) error {
+		if p := Rejection(err); p != nil && p.Status == http.StatusUnprocessableEntity {
+			return nil
+		}
+		if err == nil {
+			s.wrote(own, cart)
+		}
+		return err
+	}
+	for _, code := range from.DiscountCodes {
+		if err := record(own.api.PutDiscountCode(ctx, own.ID, code, withKey(deriveKey(origin, "code", code)))); err != nil {
+			return err
+		}
+	}
+
+	patch := client.CartPatch{
+		Email: from.Email, Note: from.Note, ShippingOption: from.ShippingOption,
+		ShippingAddress: from.ShippingAddress, BillingAddress: from.BillingAddress, Metadata: make(client.MetadataPatch),
+	}
+	for name, value := range from.Metadata {
+		patch.Metadata[name] = &value
+	}
+	if isEmpty(patch) {
+		return nil
+	}
+	return record(own.api.UpdateCart(ctx, own.ID, patch, withKey(deriveKey(origin, "details"))))
+}
+
+// isEmpty reports whether a patch changes nothing.
+func isEmpty(patch client.CartPatch) bool { return encode(patch) == encode(client.CartPatch{}) }

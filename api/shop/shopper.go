@@ -1,0 +1,176 @@
+package shop
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"cartd/api/client"
+)
+
+// readPatience limits the retries of a read, so that a page does not wait long while cartd is down.
+const readPatience = 2 * time.Second
+
+// A Shopper reads and changes the cart of one request's sender. It has only that guest's or customer's rights, so it is safe to pass
+// it IDs from a form or a URL.
+//
+// A guest gets a cart and a cookie with the first change, and another cart once that one has expired or has been bought. After a
+// login, the first call merges the guest's cart into the customer's.
+//
+// Any method can set cookies, so call it before you write the response. Like its [http.ResponseWriter], a Shopper is not safe for
+// concurrent use. Pass errors to [Rejection] to learn whether they are meant for the shopper.
+type Shopper struct {
+	store    *Storefront
+	request  *http.Request
+	customer string
+	cookies  cookies
+
+	shown    formState // the cart or quote that the caller has last received
+	commands int       // the number of keys that nextKey has returned
+}
+
+// An ownCart is the shopper's cart, with the means to change it.
+type ownCart struct {
+	*client.Cart
+	api       *client.BackEnd // has the shopper's rights
+	contextID string          // the cart's ID, or customerCart
+}
+
+// Cart returns the shopper's cart, at the prices that it last had. It never creates one: a guest who has none gets an empty cart
+// without an ID.
+func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
+	own, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if own == nil {
+		return &client.Cart{State: client.CartStateActive, Currency: s.store.currency, Subtotal: s.zero()}, nil
+	}
+	if s.shown.Opening == nil { // a page with a quote may also read the cart, as for a badge
+		s.show(own.Cart)
+	}
+	return own.Cart, nil
+}
+
+// Quote is like [Shopper.Cart], but brings the prices up to date, and adds the total with its discounts, shipping and tax. Show the
+// quote's messages too: one with [client.SeverityError] prevents a checkout. Its total is nil if a price is unknown.
+//
+// To buy only some lines, pass their IDs. An empty list that is not nil is rejected.
+func (s *Shopper) Quote(ctx context.Context, lineItemIDs ...string) (*client.QuotedCart, error) {
+	own, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if own == nil {
+		quote := client.Quote{Subtotal: new(s.zero()), Total: new(s.zero())}
+		return &client.QuotedCart{State: client.CartStateActive, Currency: s.store.currency, Subtotal: s.zero(), Quote: quote}, nil
+	}
+
+	editors := []client.RequestEditorFn{client.Seen(own.Context)}
+	if lineItemIDs != nil {
+		editors = append(editors, client.SelectLines(lineItemIDs...))
+	}
+	quoted, err := own.api.QuoteCart(ctx, own.ID, editors...)
+	if err != nil {
+		return nil, err
+	}
+	quote := quoted.Quote
+	s.shown = formState{CartID: quoted.ID, Context: quoted.Context, Opening: &opening{quote.ID, quote.Total, quote.LineItemIDs}}
+	return quoted, nil
+}
+
+func (s *Shopper) zero() client.Money { return client.Money{Currency: s.store.currency} }
+
+func (s *Shopper) show(cart *client.Cart) {
+	s.shown = formState{CartID: cart.ID, Context: cart.Context}
+}
+
+// load returns the shopper's cart, or nil if a guest has none.
+func (s *Shopper) load(ctx context.Context) (*ownCart, error) {
+	if s.customer == "" {
+		return s.loadGuest(ctx)
+	}
+	// If cartd rejects the merge, as for carts far over the limits, the customer must still be able to shop.
+	if _, err := s.Merge(ctx); err != nil && Rejection(err) == nil {
+		return nil, err
+	}
+
+	api := s.store.backEnd.ForCustomer(s.customer)
+	cart, err := withContext(s.cookies.context(customerCart), func(seen string) (*client.Cart, error) {
+		return forReading(api).GetMyCart(ctx, s.store.currency, client.Seen(seen))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &ownCart{cart, api, customerCart}, nil
+}
+
+// Merge moves the browser's guest cart into the customer's cart, and reports what came from it. It returns nil if there is nothing
+// to merge. Other methods merge too, so call it only for the report, with the first shopper that has the customer's ID.
+func (s *Shopper) Merge(ctx context.Context) (*client.MergeReport, error) {
+	guests := s.cookies.activeGuests()
+	if s.customer == "" || len(guests) == 0 {
+		return nil, nil
+	}
+	// Loading counts a form that was submitted twice only once, and keeps a buyer's details from the customer, who may be someone else.
+	if len(guests) > 1 || guests[0].hasCheckouts() {
+		if _, err := s.loadGuest(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	var report *client.MergeReport
+	api := forReading(s.store.backEnd.ForCustomer(s.customer)) // any page may have to wait for it, and the next one repeats it
+	for _, g := range s.cookies.activeGuests() {
+		merged, err := withContext(s.cookies.context(g.id), func(seen string) (*client.MergedCart, error) {
+			body := client.CartMerge{CartID: g.id, Token: g.Token}
+			if seen != "" {
+				body.CartContext = &seen
+			}
+			return api.MergeCart(ctx, body)
+		})
+		switch {
+		case err == nil:
+			report = &merged.MergeReport
+			s.cookies.saveContext(customerCart, merged.Context)
+		case !isGone(err):
+			return nil, err
+		}
+		s.cookies.forget(g)
+	}
+	return report, nil
+}
+
+// LogOut makes the browser forget its carts and checkouts, so that its next user sees none of them. A customer's cart stays in
+// cartd. LogOut sends no request.
+func (s *Shopper) LogOut() {
+	s.cookies.deleteIf(func(string) bool { return true })
+	s.customer, s.shown = "", formState{}
+}
+
+// forReading returns a copy of api that retries for at most readPatience.
+func forReading(api *client.BackEnd) *client.BackEnd {
+	reader := *api
+	if reader.Patience == 0 || reader.Patience > readPatience {
+		reader.Patience = readPatience
+	}
+	return &reader
+}
+
+// withContext makes a request with the context from a cookie, and repeats it without one if cartd cannot use that context.
+func withContext[T any](seen string, request func(seen string) (*T, error)) (*T, error) {
+	result, err := request(seen)
+	problem := client.ProblemTypeOf(err)
+	isBehind := problem == client.ProblemContextUnavailable
+	isUnusable := isBehind || problem == client.ProblemMalformedRequest || problem == client.ProblemValidationFailed ||
+		problem == client.ProblemCustomerErased
+	if seen == "" || !isUnusable {
+		return result, err
+	}
+
+	result, second := request("")
+	if isBehind && client.ProblemTypeOf(second) == client.ProblemCartNotFound {
+		return nil, err // the node may not have received the cart yet, so the browser must not forget it
+	}
+	return result, second
+}
