@@ -1,11 +1,13 @@
-// Package guide tests docs/first-shop.md, docs/stripe.md, examples/stripe and examples/rails. The release tier builds the
+// Package guide tests docs/first-shop.md, docs/stripe.md, docs/go-shop.md and their examples. The release tier builds the
 // pages' shops from their code blocks, and buys from them. It also runs the commands of the README and of
 // docs/kill-a-node.md.
 package guide
 
 import (
+	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"cartd/internal/testutil"
@@ -14,6 +16,7 @@ import (
 const (
 	firstShopGuide = "docs/first-shop.md"
 	stripeGuide    = "docs/stripe.md"
+	goShopGuide    = "docs/go-shop.md"
 )
 
 // A block is a code block of a page.
@@ -24,7 +27,7 @@ type block struct {
 
 var (
 	fenced   = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
-	fileName = regexp.MustCompile(`\A\{?# (\S+\.(?:py|html))\b`)
+	fileName = regexp.MustCompile(`\A(?:\{?#|//|\{\{/\*) (\S+\.(?:py|html|go))\b`)
 )
 
 func readBlocks(t *testing.T, page string) (blocks []block) {
@@ -50,6 +53,26 @@ func TestPageShowsTheStripeExample(t *testing.T) {
 		want := block{file: "shop/" + name, text: testutil.ReadFile(t, example)}
 		if !slices.Contains(blocks, want) {
 			t.Errorf("no block of %s equals %s; copy the file into the page", stripeGuide, example)
+		}
+	}
+}
+
+func TestPageShowsTheGoExample(t *testing.T) {
+	files, err := os.ReadDir(testutil.Path("examples/go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := testutil.ReadFile(t, goShopGuide)
+	source := regexp.MustCompile(`\.(go|html|csv)$`)
+	module := regexp.MustCompile(`"\S+(/api/\w+)"`) // "make module" changes the path in the example
+
+	for _, file := range files {
+		if !source.MatchString(file.Name()) {
+			continue
+		}
+		text := module.ReplaceAllString(testutil.ReadFile(t, "examples/go", file.Name()), `"cartd$1"`)
+		if !strings.Contains(page, text) {
+			t.Errorf("%s does not show examples/go/%s as it is; copy the file into the page", goShopGuide, file.Name())
 		}
 	}
 }

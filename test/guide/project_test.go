@@ -93,7 +93,7 @@ func (p *project) startShell(env ...string) {
 }
 
 func (p *project) printLogs() {
-	for _, name := range []string{"shell.log", "django.log", "rails.log", "cartd.log"} {
+	for _, name := range []string{"shell.log", "django.log", "rails.log", "shop.log", "cartd.log"} {
 		text, _ := os.ReadFile(filepath.Join(p.dir, name)) // it may not have been written yet
 		p.t.Logf("%s:\n%s", name, text)
 	}
@@ -166,6 +166,11 @@ func (p *project) stop() {
 func (p *project) start() {
 	p.t.Helper()
 	p.followThrough(p.framework.serverCommand())
+	p.awaitServers()
+}
+
+func (p *project) awaitServers() {
+	p.t.Helper()
 	for _, url := range []string{p.url, p.node.API + "/readyz"} {
 		harness.Await(p.t, url+" responds", func() bool { return responds(url) })
 	}
