@@ -7,7 +7,6 @@ import (
 	"go/types"
 	"strings"
 	"testing"
-	"testing/synctest"
 )
 
 // TestRepeatable looks for the calls that most often make a test fail by chance.
