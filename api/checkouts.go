@@ -139,7 +139,7 @@ func (s *Server) completeCheckout(w http.ResponseWriter, r *http.Request, checko
 		if err := p.finish(nil, s.service.Limits()); err != nil {
 			return nil, err
 		}
-		c, err := s.checkouts.CompleteAttempt(ctx, id, a, order, attempt)
+		c, err := s.checkouts.Complete(ctx, id, a, order, attempt)
 		if err != nil && attempt != 0 {
 			return nil, withRefund(err)
 		}

@@ -155,7 +155,7 @@ func (s *Server) performCartErasure(ctx context.Context, w http.ResponseWriter, 
 	if s.checkouts == nil {
 		return s.service.Erase(ctx, q)
 	}
-	reached, effect, err := s.checkouts.EraseAndReport(ctx, q)
+	reached, effect, err := s.checkouts.Erase(ctx, q)
 	if effect != "" && q.Access.Trusted && q.Access.Customer == "" {
 		w.Header().Set(erasureHeader, string(effect))
 	}

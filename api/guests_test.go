@@ -123,12 +123,12 @@ func TestEraseGuestAfterThePurge(t *testing.T) {
 	}
 
 	backup := openFullShop(t).ledger.(*sqlledger.Ledger)
-	must(backup.Join(t.Context(), sales))
+	must(backup.Join(t.Context(), sales, nil))
 	later := m.afterPurge(t)
 	later.wantGuest(0, 1, 1)
 	later.do("DELETE", zoe, "", later.admin...).want(204).wantErasure("erased")
 	later.wantGuest(0, 0, 0)
-	must(sales.Join(t.Context(), backup))
+	must(sales.Join(t.Context(), backup, nil))
 	later.wantGuest(0, 0, 0)
 	later.do("GET", guestsRoute+"?email=not.zoe@shop.example", "", later.admin...).wantContains("cart.abandoned")
 }

@@ -37,18 +37,15 @@ const refundMargin = 5 * time.Minute
 // paid, and an error with the reason [Closed] if the checkout was canceled, has another order id, or expired more than
 // [LatePayment] ago. The sale stands even if the cart cannot be cleared immediately; [Service.Run] clears it later.
 //
-// If the checkout has a pending payment attempt, the sale is attributed to that attempt. If that attempt is managed, the
-// error is a [PaymentPendingError] instead. Without a pending attempt, the sale must meet the catalog's current sales limits,
-// and the reason is [Closed] if a product has got its limit since the opening.
-func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string) (*Checkout, error) {
-	return s.CompleteAttempt(ctx, id, a, orderID, 0)
-}
-
-// CompleteAttempt is like [Service.Complete], for the payment attempt that took the money, or 0 if that is not known. If
-// the checkout was completed by another attempt or by none, it returns an error with the reason [Closed], and the shop
-// must refund the payment. An attempt that took the money after it was failed can still complete the checkout, but has
-// no reservation. If a hold no longer fits, the checkout is canceled instead, and the error has the reason [Closed].
-func (s *Service) CompleteAttempt(ctx context.Context, id ID, a cart.Access, orderID string, attempt int) (_ *Checkout, err error) {
+// attempt is the payment attempt that took the money, or 0 if that is not known. If the checkout was completed by another
+// attempt or by none, the reason is [Closed], and the shop must refund the payment. An attempt that took the money after it was
+// failed can still complete the checkout, but has no reservation. If a hold no longer fits, the checkout is canceled instead,
+// and the reason is [Closed].
+//
+// If attempt is 0, the sale is attributed to the pending attempt. If that attempt is managed, the error is a
+// [PaymentPendingError] instead. Without a pending attempt, the sale must meet the catalog's current sales limits, and the reason
+// is [Closed] if a product has got its limit since the opening.
+func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string, attempt int) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	if !a.Trusted {
 		return nil, ErrNotFound

@@ -10,26 +10,11 @@ import (
 	"cartd/cart/store"
 )
 
-// OfCustomer returns all checkouts of a customer, oldest first, including those of the guest carts and customer ids that
-// were merged into the customer's. carts must be the result of [cart.Service.CartsOf] for that customer.
-func (s *Service) OfCustomer(ctx context.Context, customer string, carts []store.Listed) (all []*Checkout, err error) {
-	p, err := s.loadPerson(ctx, customer, func(ctx context.Context, id string) ([]store.Listed, error) {
-		if id == customer {
-			return carts, nil
-		}
-		return s.carts.CartsOf(ctx, id)
-	})
-	if err != nil {
-		return nil, err
-	}
-	_, all, err = s.export(ctx, p)
-	return all, err
-}
-
-// ExportCustomer is like [Service.OfCustomer], but also returns the carts, and the ids of the data that it leaves out because
-// it may be another person's.
+// ExportCustomer returns the carts and the checkouts of a customer, including those of the guest carts and customer ids that
+// were merged into the customer's. The checkouts are sorted oldest first. uncertain has the ids of the data that it leaves out
+// because it may be another person's.
 func (s *Service) ExportCustomer(ctx context.Context, customer string) (_ []store.Listed, _ []*Checkout, uncertain privacy.IDs, _ error) {
-	p, err := s.loadPerson(ctx, customer, s.carts.CartsOf)
+	p, err := s.loadPerson(ctx, customer)
 	if err != nil {
 		return nil, nil, privacy.IDs{}, err
 	}
@@ -76,14 +61,6 @@ func guestsAmong(carts []store.Listed) (guests []rules.ID) {
 	return slices.Compact(guests)
 }
 
-// EraseCustomer is like [cart.Service.EraseCustomer], but also erases the customer's data from the ledger, and the ids that
-// were merged into the customer. Only anonymous records of sales remain, and data that may be another person's because a
-// merged id was used again. After an error, the caller must repeat the call.
-func (s *Service) EraseCustomer(ctx context.Context, customer string, want store.Durability) (reached store.Reached, err error) {
-	reached, _, err = s.EraseCustomerAndReport(ctx, CustomerErasure{Customer: customer, Durability: want})
-	return reached, err
-}
-
 // CustomerErasure is a request to erase a customer.
 type CustomerErasure struct {
 	Customer   string
@@ -91,16 +68,12 @@ type CustomerErasure struct {
 	Durability store.Durability
 }
 
-// EraseCustomerAndReport is like [Service.EraseCustomer], but also reports whether the customer had a cart or a
-// checkout.
-func (s *Service) EraseCustomerAndReport(ctx context.Context, q CustomerErasure) (reached store.Reached, found bool, err error) {
-	result, err := s.eraseCustomer(ctx, q)
-	return result.Reached, !result.Affected.Empty(), err
-}
-
-func (s *Service) eraseCustomer(ctx context.Context, q CustomerErasure) (result privacy.Erasure, err error) {
+// EraseCustomer is like [cart.Service.EraseCustomer], but also erases the customer's data from the ledger, and the ids that
+// were merged into the customer. Only anonymous records of sales remain, and data that may be another person's because a
+// merged id was used again. After an error, the caller must repeat the call.
+func (s *Service) EraseCustomer(ctx context.Context, q CustomerErasure) (result privacy.Erasure, err error) {
 	defer s.counts.countOutcome(&err)
-	p, err := s.loadPerson(ctx, q.Customer, s.carts.CartsOf)
+	p, err := s.loadPerson(ctx, q.Customer)
 	if err != nil {
 		return result, err
 	}

@@ -37,7 +37,7 @@ func TestCustomerMergeCarriesOverLateWritesAndSellsOnce(t *testing.T) {
 		equal(t, "the former cart", reason(r.carts.Read(r.ctx, former.cart, former.access, nil)), rules.Merged)
 	}
 
-	must(w.eu.EraseCustomer(w.eu.ctx, "ada", store.Default))
+	must(w.eu.eraseCustomer("ada"))
 	equal(t, "the former cart is erased with the customer", w.eu.database[former.cart].Erased, true)
 }
 

@@ -30,14 +30,9 @@ const (
 // or an undelivered checkout.completed event, or is open after a failed attempt.
 //
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
-func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {
-	reached, _, err := s.EraseAndReport(ctx, q)
-	return reached, err
-}
-
-// EraseAndReport is like [Service.Erase], but also returns the effect on the cart's checkouts. That is valid even with
-// an error, and empty if there was none or it is unknown.
-func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Reached, Erasure, error) {
+//
+// It returns the effect on the cart's checkouts. That is valid even with an error, and empty if there was none or it is unknown.
+func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, Erasure, error) {
 	reached, err := s.carts.Erase(ctx, q)
 	missing := q.Access.Trusted && hasReason(err, rules.NotFound)
 	accepted := err == nil || hasReason(err, rules.NotDurable)

@@ -10,12 +10,24 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
 
 func (r *region) erase(id rules.ID, a cart.Access) rules.Reason {
-	return reason(r.Erase(r.ctx, &cart.Request{Cart: id, Access: a}))
+	_, effect, err := r.Erase(r.ctx, &cart.Request{Cart: id, Access: a})
+	return reason(effect, err)
+}
+
+func (r *region) eraseCustomer(customer string) (privacy.Erasure, error) {
+	return r.EraseCustomer(r.ctx, checkout.CustomerErasure{Customer: customer, Durability: store.Default})
+}
+
+// export returns the checkouts in a customer's export.
+func (r *region) export(customer string) []*checkout.Checkout {
+	_, checkouts, _, err := r.ExportCustomer(r.ctx, customer)
+	return must(checkouts, err)
 }
 
 func TestErasureOfAGuestsCart(t *testing.T) {
@@ -97,9 +109,9 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 		meanwhile()
 		r.boot()
 		w.sleep(time.Minute)
-		equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
+		equal(t, "checkouts in the customer's export", len(r.export("ada")), 1)
 	}
-	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	must(r.eraseCustomer("ada"))
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }
 
@@ -130,8 +142,8 @@ func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
 	equal(t, "the cart knows the guest while the ledger hangs", returnAfter(50), true)
 	w.route = prompt
 	equal(t, "the cart knows the guest", returnAfter(1), false)
-	equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 2)
-	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	equal(t, "checkouts in the customer's export", len(r.export("ada")), 2)
+	must(r.eraseCustomer("ada"))
 	equal(t, "the e-mail of the guest's sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 	equal(t, "the e-mail of the merged customer's sale", must(r.Get(r.ctx, soldToAlias, backEnd)).Email, nil)
 }
@@ -150,8 +162,8 @@ func TestExportAndErasureAfterManyLogins(t *testing.T) {
 	r.boot()
 	calls := map[string]int{}
 	w.route = func(method string) trip { calls[method]++; return prompt(method) }
-	must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))
-	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	r.export("ada")
+	must(r.eraseCustomer("ada"))
 	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{2, 2})
 }
 
@@ -159,7 +171,7 @@ func TestErasureReachesACartInAPartitionedRegion(t *testing.T) {
 	w := newShop(t).onSQLite()
 	ada := w.us.do(customer("ada"), add("A", 1), giveEmail)
 	w.sleep(time.Second)
-	must(w.eu.EraseCustomer(w.eu.ctx, "ada", store.Default))
+	must(w.eu.eraseCustomer("ada"))
 	equal(t, "rows of the erasure", len(w.eu.database), 1)
 	w.exchange()
 	w.sleep(5 * time.Second)
@@ -207,7 +219,7 @@ func TestSeparateGuestOrders(t *testing.T) {
 			must(r.Get(r.ctx, after, bob.access))
 			must(r.Get(r.ctx, before, guest.access))
 			equal(t, "the earlier order is hidden", reason(r.Get(r.ctx, before, bob.access)) != "", separate)
-			export := must(r.OfCustomer(r.ctx, "bob", must(r.carts.CartsOf(r.ctx, "bob"))))
+			export := r.export("bob")
 			if separate { // the later order has inherited the guest's email address
 				equal(t, "exported orders", len(export), 0)
 			} else {

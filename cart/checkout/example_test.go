@@ -61,7 +61,7 @@ func Example() {
 	check(err)
 
 	// After the payment, the back end completes the checkout.
-	sale, err := checkouts.Complete(ctx, opened.ID, backEnd, "order-1")
+	sale, err := checkouts.Complete(ctx, opened.ID, backEnd, "order-1", 0)
 	check(err)
 	fmt.Printf("%s: %d mugs in %s\n", sale.State, sale.TotalQuantity, sale.OrderID)
 

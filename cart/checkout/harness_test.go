@@ -225,7 +225,7 @@ func (r *region) look(h owner) checkout.OpenRequest {
 func (r *region) open(h owner) checkout.ID { return must(r.Open(r.ctx, r.look(h))).ID }
 
 func (r *region) complete(id checkout.ID) (*checkout.Checkout, error) {
-	return r.Complete(r.ctx, id, backEnd, "")
+	return r.Complete(r.ctx, id, backEnd, "", 0)
 }
 
 func linesOf(v *rules.View) string {

@@ -102,7 +102,7 @@ func (s *Service) hasMarker(ctx context.Context, marker rules.ID) (bool, error) 
 func (s *Service) eraseMergedID(ctx context.Context, m privacy.Merge) error {
 	p := s.newPerson(m.Into)
 	p.Add(&privacy.Account{Customer: m.Into, Merges: []privacy.Merge{m}})
-	if err := s.loadMissing(ctx, p, s.carts.CartsOf); err != nil {
+	if err := s.loadMissing(ctx, p); err != nil {
 		return err
 	}
 

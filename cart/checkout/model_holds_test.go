@@ -173,9 +173,9 @@ func (r *saleRun) send(m move) rules.Reason {
 	case "fail":
 		return reason(s.FailPayment(ctx, id, backEnd, b.started))
 	case "pay late":
-		return reason(s.CompleteAttempt(ctx, id, backEnd, "", b.failed))
+		return reason(s.Complete(ctx, id, backEnd, "", b.failed))
 	case "complete":
-		return reason(s.Complete(ctx, id, backEnd, ""))
+		return reason(s.Complete(ctx, id, backEnd, "", 0))
 	case "cancel":
 		return reason(s.Cancel(ctx, id, backEnd))
 	}

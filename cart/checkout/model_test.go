@@ -257,7 +257,7 @@ func (h *history) open(p place, sku string) bool {
 
 func (h *history) complete(i int) bool {
 	s := h.service(modelCarts{clear: func(sold rules.Claim) { h.offers[i].sold, h.offers[i].pending = &sold, 0 }})
-	return reason(s.Complete(context.Background(), h.ledger.rows[i].ID, backEnd, "")) == ""
+	return reason(s.Complete(context.Background(), h.ledger.rows[i].ID, backEnd, "", 0)) == ""
 }
 
 func (h *history) pay(i int) bool {

@@ -28,7 +28,7 @@ func TestSecondCardAfterADecline(t *testing.T) {
 	h := r.guest(add("A", 1))
 	id := r.open(h)
 	equal(t, "a shopper starts a payment", reason(r.SetPaymentReference(r.ctx, id, h.access, 1, "pi_1")), checkout.NotFound)
-	equal(t, "an attempt that never started", reason(r.CompleteAttempt(r.ctx, id, backEnd, "", 1)), checkout.NotFound)
+	equal(t, "an attempt that never started", reason(r.Complete(r.ctx, id, backEnd, "", 1)), checkout.NotFound)
 	first := *must(r.pay(id))
 	equal(t, "the key", first.IdempotencyKey, "cartd_"+id.String()+"_1")
 	equal(t, "a repeat in another region", *must(r.w.us.pay(id)), first)
@@ -44,8 +44,8 @@ func TestSecondCardAfterADecline(t *testing.T) {
 	equal(t, "after a late failure of the first", *must(r.FailPayment(r.ctx, id, backEnd, 1)).Payment, second)
 	equal(t, "a late reference of the first", reason(r.SetPaymentReference(r.ctx, id, backEnd, 1, "pi_0")), checkout.Closed)
 	equal(t, "after the sale", must(r.complete(id)).Payment.State, checkout.PaymentCompleted)
-	equal(t, "a repeat by the second", reason(r.CompleteAttempt(r.ctx, id, backEnd, "", 2)), "")
-	equal(t, "a completion by the first", reason(r.CompleteAttempt(r.ctx, id, backEnd, "", 1)), checkout.Closed)
+	equal(t, "a repeat by the second", reason(r.Complete(r.ctx, id, backEnd, "", 2)), "")
+	equal(t, "a completion by the first", reason(r.Complete(r.ctx, id, backEnd, "", 1)), checkout.Closed)
 	equal(t, "failing the one that paid", reason(r.FailPayment(r.ctx, id, backEnd, 2)), checkout.Closed)
 	equal(t, "paying again", reason(r.pay(id)), checkout.Closed)
 	s := r.Stats()
@@ -58,9 +58,9 @@ func TestFailedAttemptTakesTheMoneyAfterAll(t *testing.T) {
 	must(r.pay(id))
 	must(r.FailPayment(r.ctx, id, backEnd, 1))
 	must(r.pay(id))
-	c := must(r.CompleteAttempt(r.ctx, id, backEnd, "", 1))
+	c := must(r.Complete(r.ctx, id, backEnd, "", 1))
 	equal(t, "states", [2]checkout.PaymentState{c.Attempt(1).State, c.Attempt(2).State}, [2]checkout.PaymentState{checkout.PaymentCompleted, checkout.PaymentCancelled})
-	equal(t, "a completion by the second", reason(r.CompleteAttempt(r.ctx, id, backEnd, "", 2)), checkout.Closed)
+	equal(t, "a completion by the second", reason(r.Complete(r.ctx, id, backEnd, "", 2)), checkout.Closed)
 }
 
 func TestPaymentReservesAcrossRegionsAndLogins(t *testing.T) {
@@ -75,7 +75,7 @@ func TestPaymentReservesAcrossRegionsAndLogins(t *testing.T) {
 	equal(t, "paying", pendingOn(w.us.pay(loggedIn)), want)
 	equal(t, "completing", pendingOn(w.us.complete(loggedIn)), want)
 
-	must(w.us.EraseCustomer(w.us.ctx, "ada", 0))
+	must(w.us.eraseCustomer("ada"))
 	equal(t, "state after an erasure", must(w.eu.complete(asGuest)).State, checkout.Completed)
 }
 

@@ -83,10 +83,8 @@ type person struct {
 	rows map[ID]Row
 }
 
-type cartFinder func(ctx context.Context, customer string) ([]store.Listed, error)
-
 // loadPerson loads a customer, and every id that was merged into it, directly or not.
-func (s *Service) loadPerson(ctx context.Context, customer string, cartsOf cartFinder) (*person, error) {
+func (s *Service) loadPerson(ctx context.Context, customer string) (*person, error) {
 	if err := rules.CheckCustomer(customer); err != nil {
 		return nil, err
 	}
@@ -94,7 +92,7 @@ func (s *Service) loadPerson(ctx context.Context, customer string, cartsOf cartF
 		return nil, err
 	}
 	p := s.newPerson(customer)
-	return p, s.loadMissing(ctx, p, cartsOf)
+	return p, s.loadMissing(ctx, p)
 }
 
 func (s *Service) newPerson(customer string) *person {
@@ -102,16 +100,16 @@ func (s *Service) newPerson(customer string) *person {
 }
 
 // loadMissing adds the accounts that p's history still needs.
-func (s *Service) loadMissing(ctx context.Context, p *person, cartsOf cartFinder) error {
+func (s *Service) loadMissing(ctx context.Context, p *person) error {
 	for id, more := p.Missing(); more; id, more = p.Missing() {
-		if err := s.loadAccount(ctx, p, id, cartsOf); err != nil {
+		if err := s.loadAccount(ctx, p, id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Service) loadAccount(ctx context.Context, p *person, customer string, cartsOf cartFinder) (err error) {
+func (s *Service) loadAccount(ctx context.Context, p *person, customer string) (err error) {
 	a := &privacy.Account{Customer: customer}
 	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		a.Merges, err = s.ledger.Merges(ctx, customer)
@@ -120,7 +118,7 @@ func (s *Service) loadAccount(ctx context.Context, p *person, customer string, c
 	if err != nil {
 		return err
 	}
-	a.Carts, err = cartsOf(ctx, customer)
+	a.Carts, err = s.carts.CartsOf(ctx, customer)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func (p privacyService) RecordMerge(ctx context.Context, from, into string) (sav
 func (p privacyService) EraseCustomer(
 	ctx context.Context, customer string, options privacy.OptionsPolicy, want store.Durability,
 ) (privacy.Erasure, error) {
-	return p.s.eraseCustomer(ctx, CustomerErasure{Customer: customer, Options: options, Durability: want})
+	return p.s.EraseCustomer(ctx, CustomerErasure{Customer: customer, Options: options, Durability: want})
 }
 
 func (p privacyService) Undelivered(ctx context.Context, checkouts []rules.ID) (undelivered []rules.ID, _ error) {

@@ -40,7 +40,7 @@ func TestNewSalesLimitReachesOpenCheckouts(t *testing.T) {
 
 	equal(t, "repeating the start of a payment", must(r.pay(pending)).Attempt, 1)
 	equal(t, "completing a pending attempt", reason(r.complete(pending)), "")
-	equal(t, "completing with an attempt that has ended", reason(r.CompleteAttempt(r.ctx, late, backEnd, "", 1)), "")
+	equal(t, "completing with an attempt that has ended", reason(r.Complete(r.ctx, late, backEnd, "", 1)), "")
 
 	equal(t, "paying for a new checkout of the cart", reason(r.pay(r.open(h))), "")
 	equal(t, "usage", must(r.HoldUsage(r.ctx, "sku:A")), hold.Usage{Pending: 1})
@@ -76,7 +76,7 @@ func TestWithdrawalStopsOnlyNewAttempts(t *testing.T) {
 	r.w.catalog = fileOf("B")
 	equal(t, "a new attempt", reason(r.pay(refused)), checkout.Closed)
 	equal(t, "a completion without an attempt", reason(r.complete(withoutAttempt)), "")
-	equal(t, "a pending attempt", reason(r.CompleteAttempt(r.ctx, pending, backEnd, "", 1)), "")
+	equal(t, "a pending attempt", reason(r.Complete(r.ctx, pending, backEnd, "", 1)), "")
 	equal(t, "another product", reason(r.pay(other)), "")
 	equal(t, "a line that a back end priced", reason(r.pay(pricedByBackEnd)), "")
 

@@ -175,8 +175,7 @@ const (
 )
 
 // erasureQueueJob returns the job that completes the erasures that were deferred, or that a node failed to send to the
-// ledger. A deferred erasure stays in the queue, so it also survives a failover of the ledger, and a rollback to a release
-// that does not read the ledger's record of it.
+// ledger. A deferred erasure stays in the queue, so it also survives a failover of the ledger.
 func (s *Service) erasureQueueJob() job {
 	return job{"erase queued carts", reviewSoon - queueDelay, func(ctx context.Context) (failure error) {
 		drained := true

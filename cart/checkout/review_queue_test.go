@@ -159,6 +159,6 @@ func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
 	w.route = prompt
 	equal(t, "swept", sweptAfter(time.Hour), true)
 	r.restart(func() { clear(r.database) })
-	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	must(r.eraseCustomer("ada"))
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }

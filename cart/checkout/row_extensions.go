@@ -11,8 +11,8 @@ import (
 )
 
 // The fields that row format 1 has no place for follow its value in Row.Goods and Row.Personal, as an extension: a
-// msgpack map, which is omitted if it is empty. Older releases decode only the first value, and treat the bytes as
-// opaque otherwise. So their erasures, purges, backups and restores cover the extensions, as does any [Ledger].
+// msgpack map, which is omitted if it is empty. A [Ledger] treats the bytes as opaque, so its erasures, purges, backups and
+// restores cover the extensions.
 //
 // Decoders ignore unknown keys, so a later release may add some. They also ignore what follows the extension, where
 // package sqlledger stores a trailer.

@@ -11,7 +11,6 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
 
 // record starts logging the names of the ledger methods that are called, and returns the log.
@@ -35,7 +34,7 @@ func TestOpenPayComplete(t *testing.T) {
 		t.Errorf("opened: %+v", o.Checkout)
 	}
 	r.shows(r.do(h, add("B", 1)), "A=3 B=1")
-	c := must(r.Complete(r.ctx, o.ID, backEnd, "o-1"))
+	c := must(r.Complete(r.ctx, o.ID, backEnd, "o-1", 0))
 	if c.State != checkout.Completed || c.OrderID != "o-1" || c.CompletedAt.IsZero() {
 		t.Errorf("completed: %+v", c)
 	}
@@ -78,14 +77,14 @@ func TestClosingTwice(t *testing.T) {
 
 	id = r.open(h)
 	for _, order := range []string{" ", "a\x00", strings.Repeat("x", checkout.MaxOrderID+1)} {
-		equal(t, "a bad order id", reason(r.Complete(r.ctx, id, backEnd, order)), rules.Invalid)
+		equal(t, "a bad order id", reason(r.Complete(r.ctx, id, backEnd, order, 0)), rules.Invalid)
 	}
 	for _, order := range []string{"o-1", "o-1", ""} {
-		equal(t, "the order", must(r.Complete(r.ctx, id, backEnd, order)).OrderID, "o-1")
+		equal(t, "the order", must(r.Complete(r.ctx, id, backEnd, order, 0)).OrderID, "o-1")
 		r.do(h, add("A", 1))
 	}
 	r.shows(h, "A=3")
-	equal(t, "another order", reason(r.Complete(r.ctx, id, backEnd, "o-2")), checkout.Closed)
+	equal(t, "another order", reason(r.Complete(r.ctx, id, backEnd, "o-2", 0)), checkout.Closed)
 	equal(t, "canceling it", reason(r.Cancel(r.ctx, id, h.access)), checkout.Closed)
 }
 
@@ -144,7 +143,7 @@ func TestAuthorization(t *testing.T) {
 				equal(t, name+" cancels", reason(r.Cancel(r.ctx, id, c.access)), checkout.NotFound)
 			}
 			if !may || !c.access.Trusted {
-				equal(t, name+" completes", reason(r.Complete(r.ctx, id, c.access, "")), checkout.NotFound)
+				equal(t, name+" completes", reason(r.Complete(r.ctx, id, c.access, "", 0)), checkout.NotFound)
 			}
 		}
 	}
@@ -249,13 +248,13 @@ func TestExportAndErasure(t *testing.T) {
 	sold = append(sold, must(r.complete(r.open(r.do(ada, add("B", 1))))).ID)
 	unpaid, anothers := r.open(r.do(ada, add("C", 1))), r.open(r.do(customer("bob"), add("A", 1)))
 	cutOff := w.us.do(owner{customerKey.CartID("ada", "USD", 0), ada.access}, add("D", 1))
-	exported := func() int { return len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))) }
+	exported := func() int { return len(r.export("ada")) }
 	equal(t, "exported", exported(), 3)
 
 	w.route = only("Erase", trip{request: never})
-	equal(t, "without the ledger", reason(r.EraseCustomer(r.ctx, "ada", store.Default)), checkout.Unavailable)
+	equal(t, "without the ledger", reason(r.eraseCustomer("ada")), checkout.Unavailable)
 	w.route = prompt
-	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	must(r.eraseCustomer("ada"))
 	for _, id := range sold {
 		if c := must(r.Get(r.ctx, id, backEnd)); c.Customer != "" || c.Email != nil || len(c.Lines) != 1 {
 			t.Errorf("got erased sale %+v, want its lines and no personal data", c)

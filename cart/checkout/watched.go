@@ -89,7 +89,7 @@ func (s *Service) FailUnlessProcessing(ctx context.Context, c *Checkout, attempt
 	return nil
 }
 
-// CompleteWatched is like [Service.CompleteAttempt]. It accepts a sale by the same attempt that has another order id.
+// CompleteWatched is like [Service.Complete]. It accepts a sale by the same attempt that has another order id.
 //
 // If another checkout of the cart is being paid, CompleteWatched cancels c. That makes the rejection final, so that the
 // payment can be refunded.

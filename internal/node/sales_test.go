@@ -39,7 +39,7 @@ func TestOnlyPaidOrdersCountAsLate(t *testing.T) {
 		wantLate("with only the opening left", true, 0)
 
 		shop.Buy(ledgertest.Fresh(""))
-		events, err := l.Lease(ctx, time.Now().Add(time.Minute), time.Now().Add(time.Hour), 10)
+		events, err := l.Lease(ctx, time.Now().Add(time.Minute), time.Now().Add(time.Hour), 10, 10)
 		mustSucceed(t, err)
 		for _, e := range events {
 			mustSucceed(t, l.Settle(ctx, []sqlledger.Outcome{{ID: e.ID, Lease: e.Due}}))

@@ -252,7 +252,7 @@ func TestRefundIsWithheldAfterACompletionByHand(t *testing.T) {
 		o := n.startPaying(transfer)
 		w.staffFails(o, 1)
 		w.atProvider(o, 1, payOnPage)
-		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "by hand"))
+		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "by hand", 0))
 		w.until(time.Minute)
 		w.equal("watches", w.watches(), checkout.WatchStats{Live: 1, Withheld: 1})
 		w.equal("refunded", w.provider.get(attemptID{o.id, 1}).refunded, false)

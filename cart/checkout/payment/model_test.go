@@ -356,7 +356,7 @@ func (m *model) interfere(r *rand.Rand, b basket) {
 			_, _ = m.staff.FailPayment(ctx, c.ID, backEnd, c.Attempts.Started)
 			m.eraseCart(b)
 		case 7:
-			_, err := m.staff.Complete(ctx, c.ID, backEnd, "by hand")
+			_, err := m.staff.Complete(ctx, c.ID, backEnd, "by hand", 0)
 			m.locked(func() { m.byStaff[c.ID] = m.byStaff[c.ID] || err == nil })
 		default:
 			m.payAsBackEnd(r, c.ID)
@@ -374,7 +374,7 @@ func (m *model) payAsBackEnd(r *rand.Rand, id checkout.ID) {
 	m.locked(func() { *m.historyLocked(attempt) = history{ofBackEnd: true, paidToBackEnd: pays} })
 	pause(r, time.Minute)
 	if pays {
-		_, _ = m.staff.CompleteAttempt(ctx, id, backEnd, "", attempt.number)
+		_, _ = m.staff.Complete(ctx, id, backEnd, "", attempt.number)
 	} else {
 		_, _ = m.staff.FailPayment(ctx, id, backEnd, attempt.number)
 	}

@@ -234,7 +234,7 @@ func TestCheckoutsThatCannotBePaid(t *testing.T) {
 		w.until(w.ttl)
 		cancelled, outsold, soldOut := w.newOrder(), w.newOrder(mugs(1)), w.newOrder(mugs(1))
 		w.staffCancels(cancelled)
-		must(w.staff.Complete(w.t.Context(), w.rivalOf(outsold).id, backEnd, ""))
+		must(w.staff.Complete(w.t.Context(), w.rivalOf(outsold).id, backEnd, "", 0))
 		for _, o := range []order{expired, cancelled, outsold} {
 			n.pay(o, card, "closed")
 			n.settle(o, "closed")

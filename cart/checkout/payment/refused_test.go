@@ -118,12 +118,12 @@ func TestPaymentCanBeContinuedAfterAWithdrawal(t *testing.T) {
 func TestCompletionWithoutAttemptWaitsForAManagedPayment(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o := n.startPaying(card)
-		_, err := w.staff.Complete(w.t.Context(), o.id, backEnd, "paid-at-the-counter")
+		_, err := w.staff.Complete(w.t.Context(), o.id, backEnd, "paid-at-the-counter", 0)
 		w.equal("completing", err, &checkout.PaymentPendingError{Checkout: o.id, Attempt: 1})
 		w.wantState(o, "open: pending*")
 
 		w.staffFails(o, 1)
-		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "paid-at-the-counter"))
+		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "paid-at-the-counter", 0))
 		w.skip(time.Minute)
 		w.wantState(o, "completed: failed")
 	})

@@ -101,7 +101,7 @@ func TestStaffCompleteADebit(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o := n.startDebit()
 		w.skip(10 * day)
-		must(w.staff.CompleteAttempt(w.t.Context(), o.id, backEnd, "by hand", 1))
+		must(w.staff.Complete(w.t.Context(), o.id, backEnd, "by hand", 1))
 		w.wantState(o, "completed: completed")
 	})
 }
@@ -114,7 +114,7 @@ func TestBackEndsAttemptStillExpires(t *testing.T) {
 		w.skip(8 * day)
 		w.wantState(o, "expired: failed* expired")
 		for _, attempt := range []int{0, 2} {
-			_, err := w.staff.CompleteAttempt(w.t.Context(), o.id, backEnd, "", attempt)
+			_, err := w.staff.Complete(w.t.Context(), o.id, backEnd, "", attempt)
 			w.equal("the completion", describe(payment.Result{}, err), string(checkout.Closed))
 		}
 	})

@@ -17,7 +17,7 @@ func (n node) awaitSummary() sqlledger.Polled {
 }
 
 func (n node) lease(at time.Time) int {
-	events, err := sqlledger.Polled{Ledger: n.l}.LeaseLimited(n.Context(), at, at.Add(time.Minute), 10, 10)
+	events, err := sqlledger.Polled{Ledger: n.l}.Lease(n.Context(), at, at.Add(time.Minute), 10, 10)
 	n.Check(err)
 	return len(events)
 }

@@ -62,7 +62,7 @@ func TestReadsWaitForSynchronousStandby(t *testing.T) {
 		{"rival", func() error { _, err := n.l.SoldBy(ctx, []checkout.Row{rival.Row}); return err }},
 		{"sold entries", func() error { _, err := n.l.Survey(ctx, checkout.Inquiry{Keys: paid.Sale.Keys, Now: now}); return err }},
 		{"replay", func() error { _, err := n.l.Survey(ctx, checkout.Inquiry{Key: opened.Key, Now: now}); return err }},
-		{"webhook", func() error { _, err := n.l.Lease(ctx, now.Add(time.Hour), now, 9); return err }},
+		{"webhook", func() error { _, err := n.l.Lease(ctx, now.Add(time.Hour), now, 9, 9); return err }},
 	}
 	answered := func(err error) bool { return err == nil || errors.Is(err, checkout.ErrNotFound) }
 	stop := cancelWaits(t, primary.URL)

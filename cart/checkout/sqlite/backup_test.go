@@ -20,7 +20,7 @@ func TestBackupOverAnEarlierLedger(t *testing.T) {
 		s.Check(err)
 	}
 	restore := func(s ledgertest.Shop, live, earlier *sqlledger.Ledger) {
-		_, err := live.Join(s.Context(), earlier)
+		_, err := live.Join(s.Context(), earlier, nil)
 		s.Check(err)
 	}
 	nothing := func(ledgertest.Shop, *sqlledger.Ledger, *sqlledger.Ledger) {}

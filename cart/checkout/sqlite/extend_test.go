@@ -66,7 +66,7 @@ func TestBackupWithOnlyThePaymentTables(t *testing.T) {
 	}
 	defer func() { s.Check(backup.Close()) }()
 	restored, l := open(t, t.TempDir())
-	_, err = l.Join(t.Context(), backup)
+	_, err = l.Join(t.Context(), backup, nil)
 	s.Check(err)
 	restored.WantBlocked(paying.Rival(), paying, 1)
 }

@@ -57,7 +57,7 @@ func TestQueriesUseTheSelectiveIndex(t *testing.T) {
 		"cartd_ledger_checkouts_age":      func() error { return list(checkout.Query{NewestFirst: true, After: new(checkout.Position), Limit: 1}) },
 		"cartd_ledger_payments_reference": func() error { return list(checkout.Query{PaymentReference: "pi_1", Limit: 1}) },
 		"cartd_ledger_attempts_reference": func() error { return list(checkout.Query{PaymentReference: "pi_1", Limit: 1}) },
-		sqlledger.OptionalIndex:           func() error { _, err := l.Lease(t.Context(), o.Sale.Now, o.Sale.Now, 1); return err },
+		"cartd_ledger_outbox_checkouts":   func() error { _, err := l.Lease(t.Context(), o.Sale.Now, o.Sale.Now, 1, 1); return err },
 	} {
 		p.plans.Reset()
 		if err := query(); err != nil || !strings.Contains(p.plans.String(), index) {

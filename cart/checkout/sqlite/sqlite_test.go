@@ -121,7 +121,7 @@ func TestBackupWhileSelling(t *testing.T) {
 	stats, err := backup.Stats(t.Context())
 	s.Check(err)
 	restored, l := open(t, t.TempDir())
-	joined, err := l.Join(t.Context(), backup)
+	joined, err := l.Join(t.Context(), backup, nil)
 	s.Check(errors.Join(err, backup.Close()))
 	s.Equal("events: one for each opening and each sale", stats.Unsent, int64(joined.Checkouts)+stats.Uncleared)
 	restored.Refuse(before.Rival(), before)
@@ -141,7 +141,7 @@ func TestBackupsWithAndWithoutPaymentTables(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = l.Join(t.Context(), backup)
+		_, err = l.Join(t.Context(), backup, nil)
 		s.Check(errors.Join(err, backup.Close()))
 		restored.Refuse(sold.Rival(), sold)
 	}

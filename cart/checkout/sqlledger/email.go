@@ -13,8 +13,8 @@ import (
 	"cartd/cart/privacy"
 )
 
-// The hash of a checkout's email address is stored in a trailer of the column personal. Older releases ignore the trailer,
-// and their erasures, purges and backups cover it. It consists of:
+// The hash of a checkout's email address is stored in a trailer of the column personal. Erasures, purges and backups
+// therefore cover it. It consists of:
 //
 //   - An empty msgpack map, which a decoder takes for the extension if the row has none.
 //   - The hash, which is that of "" for a checkout without an address.

@@ -118,7 +118,7 @@ func (l *Ledger) Attribute(ctx context.Context, customer string, guests []rules.
 }
 
 // The erasure of a single checkout is recorded as that of a cart with the checkout's id. Backups, joins, failovers and
-// purges then treat both alike, and older releases see a cart without checkouts.
+// purges then treat both alike.
 
 // replaceGoods also assigns personal, whose trigger has SQLite scrub the file.
 const replaceGoods = "UPDATE cartd_ledger_offers SET goods = @goods, personal = personal WHERE id = @id AND goods <> @goods"

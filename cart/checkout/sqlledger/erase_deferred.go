@@ -8,8 +8,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// A cart whose erasure is deferred has a row in cartd_ledger_deferred_erasures, and is not marked as erased yet. Releases
-// that do not know the table therefore still erase the cart, without waiting.
+// A cart whose erasure is deferred has a row in cartd_ledger_deferred_erasures, and is not marked as erased yet.
 
 // completionGrace is how long a deferred erasure waits after a sale, so that a back end that retries the completion gets
 // the same response.

@@ -23,21 +23,22 @@ type Joined struct {
 	SoldTwice []checkout.ID // joined sales that share an entry with another sale; both stay completed
 }
 
+// JoinProgress counts the rows that a join has processed.
+type JoinProgress struct{ Checkouts, OtherRows int }
+
 // Join merges all data of another ledger into l. Each checkout gets the later of its two states, in the order open,
 // expired, canceled, completed, the later expiry time, and the payment attempts of both. Data erased in either ledger
 // is erased. l keeps its id. Join is idempotent, and nodes may use both ledgers while it runs.
 //
 // Afterward, the checkouts of the other ledger no longer count as missing, unless it is missing some of them itself.
 // Its unresolved losses become those of l; see [Ledger.Audit].
-func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
-	return l.JoinWithProgress(ctx, from, func(JoinProgress) {})
-}
+//
+// Join calls report after each transaction, unless it is nil.
+func (l *Ledger) Join(ctx context.Context, from *Ledger, report func(JoinProgress)) (Joined, error) {
+	if report == nil {
+		report = func(JoinProgress) {}
+	}
 
-// JoinProgress counts the rows that a join has processed.
-type JoinProgress struct{ Checkouts, OtherRows int }
-
-// JoinWithProgress is like Join, and calls report after each transaction.
-func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func(JoinProgress)) (Joined, error) {
 	restored, err := l.marksAfterJoin(ctx, from)
 	if err != nil {
 		return Joined{}, err

@@ -12,7 +12,7 @@ import (
 
 func (s shop) join(from shop) sqlledger.Joined {
 	s.Helper()
-	joined, err := s.l.Join(s.Context(), from.l)
+	joined, err := s.l.Join(s.Context(), from.l, nil)
 	s.Check(err)
 	return joined
 }
@@ -122,7 +122,7 @@ func TestJoinReportsProgress(t *testing.T) {
 	from.Buy(ledgertest.Fresh(""))
 	from.Open(ledgertest.Fresh(""))
 	var last sqlledger.JoinProgress
-	_, err := into.l.JoinWithProgress(t.Context(), from.l, func(p sqlledger.JoinProgress) { last = p })
+	_, err := into.l.Join(t.Context(), from.l, func(p sqlledger.JoinProgress) { last = p })
 	into.Check(err)
 	into.Equal("checkouts, and whether other rows were counted", []any{last.Checkouts, last.OtherRows > 0}, []any{2, true})
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Marks are named times that describe the ledger as a whole. They are rows of cartd_ledger_searches whose names no region can
-// have, so they need no migration and no new rights, and older releases ignore them.
+// have, so they need no migration and no new rights.
 const (
 	markPrefix   = "cartd:"
 	markMerged   = markPrefix + "merged"    // when checkouts were last joined from another source

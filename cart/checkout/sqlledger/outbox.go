@@ -26,24 +26,13 @@ func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which strin
 		insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
 }
 
-// ofCheckouts selects checkout events, which are sent before abandoned-cart events.
+// ofCheckouts selects checkout events, which are sent before abandoned-cart events. They have a partial index, so that
+// a lease finds them without reading a backlog of abandoned carts.
 const ofCheckouts = "type <> '" + string(Abandoned) + "'"
 
-// OptionalIndex lets a lease find checkout events without reading a backlog of abandoned carts. It is not created by a
-// migration, because older releases reject a newer schema, and the ledger works without it.
-const (
-	OptionalIndex       = "cartd_ledger_outbox_checkouts"
-	CreateOptionalIndex = "CREATE INDEX IF NOT EXISTS " + OptionalIndex + " ON cartd_ledger_outbox (due_at ASC) WHERE " + ofCheckouts
-)
-
-// Lease returns up to limit events that are due, and hides them from other senders until the given time. Checkout
-// events come before abandoned-cart events; within each kind, the most overdue come first.
-func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit int) ([]Event, error) {
-	return l.LeaseLimited(ctx, now, until, limit, limit)
-}
-
-// LeaseLimited is like Lease, but returns at most maxAbandoned events of abandoned carts.
-func (l *Ledger) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
+// Lease returns up to limit events that are due, and hides them from other senders until the given time. At most maxAbandoned
+// of them are of abandoned carts. Checkout events come first; within each kind, the most overdue come first.
+func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
 	const (
 		due     = "SELECT subject, type FROM cartd_ledger_outbox WHERE due_at <= @now AND "
 		overdue = " ORDER BY due_at LIMIT "

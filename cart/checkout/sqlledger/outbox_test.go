@@ -14,7 +14,7 @@ import (
 
 func (s shop) lease(now time.Time, limit int) []sqlledger.Event {
 	s.Helper()
-	events, err := s.l.Lease(s.Context(), now, now.Add(time.Minute), limit)
+	events, err := s.l.Lease(s.Context(), now, now.Add(time.Minute), limit, limit)
 	s.Check(err)
 	return events
 }
@@ -129,7 +129,7 @@ func TestCheckoutEventsAreLeasedFirst(t *testing.T) {
 		s.Buy(ledgertest.Fresh(""))
 		lease := func(limit, maxAbandoned int) map[bool]int {
 			now := time.Now().Add(time.Minute)
-			events, err := s.l.LeaseLimited(t.Context(), now, now.Add(time.Hour), limit, maxAbandoned)
+			events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), limit, maxAbandoned)
 			s.Check(err)
 			abandoned := map[bool]int{}
 			for _, e := range events {
@@ -147,7 +147,7 @@ func TestResendAndDiscardAll(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
 		s, now := open(t), time.Now().Add(time.Minute)
 		s.Abandon(s.Buy(ledgertest.Fresh("ann")))
-		events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), 2)
+		events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), 2, 2)
 		s.Check(err)
 		for _, e := range events { // give up the checkout's two events
 			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: e.ID, Lease: e.Due}}))

@@ -203,7 +203,7 @@ const (
 	mayBePending = "(expires_at >= @lapsed OR (expires_at >= @slow_lapsed AND " + isProcessing + "))"
 
 	// binding selects the reservations that are in force. The others wait for the purge: either the period for late
-	// payments has ended, or an older release has closed or deleted the checkout.
+	// payments has ended, or a release without payment attempts left the row behind when it closed or deleted the checkout.
 	binding = isUnlapsed + ` AND
 		coalesce((SELECT state FROM cartd_ledger_checkouts WHERE id = cartd_ledger_reservations.checkout), '') IN ('open', 'expired')`
 

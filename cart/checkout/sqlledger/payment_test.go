@@ -99,7 +99,7 @@ func TestEventsCarryThePayment(t *testing.T) {
 	later := time.Now().Add(2 * checkout.DefaultTTL)
 	_, err := s.l.Expire(t.Context(), later, 1)
 	s.Check(err)
-	events, err := s.l.Lease(t.Context(), later, later.Add(time.Minute), 9)
+	events, err := s.l.Lease(t.Context(), later, later.Add(time.Minute), 9, 9)
 	s.Check(err)
 	got := map[sqlledger.EventType]string{}
 	for _, e := range events {

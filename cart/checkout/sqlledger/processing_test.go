@@ -28,7 +28,7 @@ func TestProcessingAttemptStaysPending(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, other func(*testing.T) shop) {
 		original, restored := open(t), other(t)
 		o := original.oldDebit()
-		_, err := restored.l.Join(t.Context(), original.l)
+		_, err := restored.l.Join(t.Context(), original.l, nil)
 		restored.Check(err)
 		for _, s := range []shop{original, restored} {
 			s.purgeNow()
@@ -94,7 +94,7 @@ func TestDebitsOfMergedLedgersDoNotBlockEachOther(t *testing.T) {
 		o := s.oldDebit()
 		rival := second.watched(earlier(o.Rival(), tenDays))
 		second.Check(second.l.RecordProcessing(t.Context(), rival.Row.ID, 1, false, rival.Sale.Now))
-		_, err := s.l.Join(t.Context(), second.l)
+		_, err := s.l.Join(t.Context(), second.l, nil)
 		s.Check(err)
 		s.Equal("state", s.sellLatest(o).State, checkout.Completed)
 	})

@@ -15,7 +15,7 @@ import (
 // an audited ledger keeps a receipt, because only audits resolve a marked loss.
 //
 // Another process may yet reinsert them. Their loss is therefore marked under a name of its own, the ledger's id and the
-// receipt, and any audit that finds the sale resolves it. Older releases take that name for the id of a missing ledger.
+// receipt, and any audit that finds the sale resolves it.
 
 // A receipt is "TIME/CHECKOUT/ATTEMPT" or "TIME/CHECKOUT/sold". Receipts sort by their time, which is in Unix milliseconds.
 const (

@@ -111,8 +111,8 @@ func asWatchStats(r []any) checkout.WatchStats {
 	}
 }
 
-// isBeingRefunded is true if the nodes are refunding the payment that would buy the checkout @id. Only release 0.6.0
-// refunds a payment that could still buy, because of its age.
+// isBeingRefunded is true if the nodes are refunding the payment that would buy the checkout @id. Such a refund is in the
+// ledger only if release 0.6.0 began it, because of the payment's age.
 const isBeingRefunded = "(" + isUndecided + " AND EXISTS (" + selectOwedRefund + "))"
 
 // selectOwedRefund yields a row if the nodes owe a refund for @attempt or, if that is 0, for the attempt that a sale would name.

@@ -87,15 +87,15 @@ func (p Polled) Due(ctx context.Context, now time.Time, after checkout.ID, limit
 // in if the followers send no webhooks or cannot keep up.
 const followersFirst = 1500 * time.Millisecond
 
-// LeaseLimited is like [Ledger.LeaseLimited].
-func (p Polled) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
+// Lease is like [Ledger.Lease].
+func (p Polled) Lease(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
 	if s := p.summary(); s != nil && !reached(s.nextEvent, now) {
 		return nil, nil
 	}
 	if s := p.relievedSummary(); s != nil && !reached(s.nextEvent, now.Add(-followersFirst)) {
 		return nil, nil
 	}
-	return p.Ledger.LeaseLimited(ctx, now, until, limit, maxAbandoned)
+	return p.Ledger.Lease(ctx, now, until, limit, maxAbandoned)
 }
 
 // Stats is like [Ledger.Stats].

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// ofCheckouts is redundant, but lets the planner use OptionalIndex.
+	// ofCheckouts is redundant, but lets the planner use its index.
 	orderTasks = "SELECT occurred_at AS since, subject AS checkout, CAST(0 AS BIGINT) AS attempt, '" + string(checkout.TaskOrderUndelivered) + "' AS kind, " +
 		"'' AS reference, failure FROM cartd_ledger_outbox WHERE " + ofCheckouts + " AND type = '" + string(Completed) + "' " +
 		"AND (tries > 0 OR occurred_at <= @late)"

@@ -304,7 +304,7 @@ func TestRefundIsWithheldAfterALoss(t *testing.T) {
 				backup.Buy(ledgertest.Fresh(""))
 				ctx, interrupt := context.WithCancel(t.Context())
 				defer interrupt()
-				if _, err := s.l.JoinWithProgress(ctx, backup.l, func(sqlledger.JoinProgress) { interrupt() }); err == nil {
+				if _, err := s.l.Join(ctx, backup.l, func(sqlledger.JoinProgress) { interrupt() }); err == nil {
 					t.Error("the restore has ended")
 				}
 			},

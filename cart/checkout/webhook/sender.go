@@ -28,7 +28,7 @@ const (
 
 // Outbox is the queue of undelivered events. See [sqlledger.Ledger] for its methods.
 type Outbox interface {
-	LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error)
+	Lease(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error)
 	Settle(ctx context.Context, outcomes []sqlledger.Outcome) error
 }
 

@@ -73,8 +73,8 @@ func (w *world) Close() error { close(w.conns); return nil }
 
 func (*world) Addr() net.Addr { return new(net.TCPAddr) }
 
-func (w *world) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error) {
-	return w.ledger.LeaseLimited(ctx, now, until, limit, maxAbandoned)
+func (w *world) Lease(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error) {
+	return w.ledger.Lease(ctx, now, until, limit, maxAbandoned)
 }
 
 func (w *world) Settle(ctx context.Context, outcomes []sqlledger.Outcome) error {

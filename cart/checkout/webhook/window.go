@@ -82,7 +82,7 @@ func (w *window) fill(ctx context.Context) error {
 	leaseCtx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 	leasedAt := w.opts.Now()
-	events, err := w.opts.Outbox.LeaseLimited(leaseCtx, leasedAt, leasedAt.Add(lease), free, max(0, maxAbandoned-len(w.abandoned)))
+	events, err := w.opts.Outbox.Lease(leaseCtx, leasedAt, leasedAt.Add(lease), free, max(0, maxAbandoned-len(w.abandoned)))
 	w.leased += len(events)
 	for _, e := range events {
 		if e.Type == sqlledger.Abandoned {

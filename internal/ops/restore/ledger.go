@@ -89,7 +89,7 @@ func hasCheckouts(ctx context.Context, l *sqlledger.Ledger, state checkout.State
 
 func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledger.Ledger, report bool, out io.Writer) error {
 	logged := time.Now()
-	joined, err := target.JoinWithProgress(ctx, source, func(p sqlledger.JoinProgress) {
+	joined, err := target.Join(ctx, source, func(p sqlledger.JoinProgress) {
 		if time.Since(logged) > progressInterval {
 			logged = time.Now()
 			r.log.Info("restoring the ledger", "checkouts", p.Checkouts, "other_rows", p.OtherRows)

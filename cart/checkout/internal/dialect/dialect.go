@@ -3,7 +3,6 @@
 package dialect
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -20,7 +19,7 @@ type Syntax struct {
 	In, From  string                               // format strings that replace "IN @name" and "FROM @name"
 	RowLocks  bool                                 // the database supports FOR UPDATE
 
-	// These templates implement [IndexExists], [MayBeLike] and [Decimal], whose arguments are $1 and $2. They may be empty.
+	// These templates implement [IndexExists], [MayBeLike] and [Decimal], whose arguments are $1 and $2.
 	IndexExists, Like, Decimal string
 }
 
@@ -28,11 +27,10 @@ type Syntax struct {
 func IndexExists(name string) string { return "INDEX_EXISTS(" + name + ")" }
 
 // MayBeLike returns an SQL condition that is true if a column of bytes matches a lowercase ASCII pattern of LIKE, ignoring
-// case. It is always true if the database cannot tell.
+// case.
 func MayBeLike(column, pattern string) string { return "MAY_BE_LIKE(" + column + ", " + pattern + ")" }
 
-// Decimal returns an SQL expression for the number that a column of bytes has as ASCII digits at an offset. It yields 0 in a
-// database outside this module.
+// Decimal returns an SQL expression for the number that a column of bytes has as ASCII digits at an offset.
 func Decimal(column string, offset, digits int) string {
 	return fmt.Sprintf("DECIMAL_OF(substr(%s, %d, %d))", column, offset+1, digits)
 }
@@ -76,9 +74,9 @@ var (
 )
 
 func (s Syntax) translate(sql string, named map[string]any) (t translation) {
-	sql = indexExists.ReplaceAllString(sql, cmp.Or(s.IndexExists, "FALSE"))
-	sql = mayBeLike.ReplaceAllString(sql, cmp.Or(s.Like, "TRUE"))
-	sql = decimal.ReplaceAllString(sql, cmp.Or(s.Decimal, "0"))
+	sql = indexExists.ReplaceAllString(sql, s.IndexExists)
+	sql = mayBeLike.ReplaceAllString(sql, s.Like)
+	sql = decimal.ReplaceAllString(sql, s.Decimal)
 	formats := map[string]string{"": "%s", "IN ": s.In, "FROM ": s.From}
 	t.sql = parameter.ReplaceAllStringFunc(sql, func(match string) string {
 		keyword, name, _ := strings.Cut(match, "@")
@@ -97,19 +95,13 @@ func (s Syntax) translate(sql string, named map[string]any) (t translation) {
 // addition are consistent only with each other, so all of them count as missing if one is.
 type Missing int64
 
-// All is the set of a ledger that has only the tables of the numbered migrations.
-const All Missing = -1
-
-// Payments is the set of a ledger that lacks only the tables for payment attempts.
-var Payments = bitOf(additions.Payments)
-
 func bitOf(a additions.Addition) Missing { return 1 << a.Version }
 
 // Includes reports whether the tables of a are missing.
 func (m Missing) Includes(a additions.Addition) bool { return m&bitOf(a) != 0 }
 
 // HasPayments reports whether the ledger can store payment attempts.
-func (m Missing) HasPayments() bool { return m&Payments == 0 }
+func (m Missing) HasPayments() bool { return !m.Includes(additions.Payments) }
 
 // MissingSQL returns an SQL expression that yields a ledger's [Missing]. absent returns the condition under which a table
 // counts as missing.
