@@ -127,7 +127,7 @@ func (s *Server) findUndelivered(ctx context.Context, data *export) (err error) 
 		}
 	}
 	if len(sales) > 0 {
-		data.undelivered, err = s.checkouts.Privacy().Undelivered(ctx, sales)
+		data.undelivered, err = s.checkouts.Undelivered(ctx, sales)
 	}
 	return err
 }

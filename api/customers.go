@@ -187,7 +187,7 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	if err != nil || s.checkouts == nil { // a rejected merge must not link the customers
 		return merged, err
 	}
-	saved := s.checkouts.Privacy().RecordMerge(ctx, from, into)
+	saved := s.checkouts.RecordMerge(ctx, from, into)
 	if !saved && len(merged) == 0 { // merged carts also record the link
 		w.Header().Set("Cart-Link", "unsaved")
 	}

@@ -137,7 +137,7 @@ func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.C
 
 func (s *Server) performCustomerErasure(ctx context.Context, q checkout.CustomerErasure) (result privacy.Erasure, _ error) {
 	if s.checkouts != nil {
-		return s.checkouts.Privacy().EraseCustomer(ctx, q.Customer, q.Options, q.Durability)
+		return s.checkouts.EraseCustomer(ctx, q)
 	}
 	data, err := s.customerData(ctx, q.Customer)
 	if err != nil {

@@ -84,7 +84,7 @@ func parseTaskCursor(kind checkout.TaskKind, cursor string) (checkout.TaskKey, e
 
 func appendTask(b []byte, t checkout.Task) []byte {
 	b = appendString(append(b, `{"kind":`...), string(t.Kind))
-	b = appendID(append(b, `,"checkout_id":`...), checkout.ID(t.Checkout))
+	b = appendID(append(b, `,"checkout_id":`...), t.Checkout)
 	b = appendNonEmpty(append(b, `,"order_id":`...), t.OrderID)
 	b = appendTime(append(b, `,"since":`...), t.Since.UTC())
 	if t.Attempt > 0 {

@@ -100,7 +100,7 @@ func TestErasureOfAPersonDoesNotWait(t *testing.T) {
 	r.erase(h.cart, backEnd)
 	r.w.sleep(2 * time.Second)
 
-	must(0, r.Privacy().Erase(r.ctx, privacy.IDs{Carts: []rules.ID{h.cart}}))
+	must(0, r.EraseRecords(r.ctx, privacy.IDs{Carts: []rules.ID{h.cart}}))
 	equal(t, "the email is kept", r.hasEmail(id), false)
 	equal(t, "repeating the start of the payment", must(r.pay(id)).Attempt, 1)
 	equal(t, "completing", reason(r.complete(id)), "")

@@ -31,7 +31,7 @@ func (s *Service) EraseOptions(ctx context.Context, checkouts []*Checkout, polic
 
 	if policy == privacy.EraseUnneededOptions {
 		// A sale and its event are committed together, so a checkout that was closed before this read cannot be missed.
-		undelivered, err := s.Privacy().Undelivered(ctx, IDsOf(closed))
+		undelivered, err := s.Undelivered(ctx, IDsOf(closed))
 		if err != nil {
 			return result, err
 		}

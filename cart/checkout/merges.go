@@ -10,9 +10,11 @@ import (
 	"cartd/cart/rules"
 )
 
-// recordOrQueueMerge records a merge of customers, now or in the background. A merge must work without the ledger, so it
-// never fails. It reports whether the record would survive a crash.
-func (s *Service) recordOrQueueMerge(ctx context.Context, m privacy.Merge) (saved bool) {
+// RecordMerge makes the exports and erasures of the customer into cover the customer from. A merge must work without the ledger,
+// so RecordMerge never fails, but retries in the background. It reports whether the record would survive a crash.
+func (s *Service) RecordMerge(ctx context.Context, from, into string) (saved bool) {
+	m := privacy.Merge{From: from, Into: into, At: s.now()}
+
 	// The markers are read first, because another node may erase a customer while this one waits for the ledger.
 	m.FromMarker = s.nextMarker(ctx, m.From)
 	m.IntoMarker = s.nextMarker(ctx, m.Into)

@@ -19,7 +19,7 @@ const LateOrder = time.Minute
 // TaskKey identifies a task. Lists are sorted by its fields, in this order.
 type TaskKey struct {
 	Since    time.Time // when the order was completed, or the refund became due
-	Checkout [16]byte
+	Checkout ID
 	Attempt  int // of a refund's payment; 0 for an order
 }
 
@@ -41,7 +41,7 @@ type TaskQuery struct {
 	Limit int
 
 	// Checkout selects the tasks of one checkout, unless it is zero. Its order is then listed without waiting for LateOrder.
-	Checkout [16]byte
+	Checkout ID
 }
 
 // TaskPage is the result of a [TaskQuery].

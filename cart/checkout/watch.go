@@ -47,7 +47,7 @@ type Watch struct {
 // WatchLease is a watch that one node has taken for a scheduled check.
 type WatchLease struct {
 	Watch
-	Checkout [16]byte
+	Checkout ID
 	Until    time.Time // when the watch is due again
 	// QuietSince is when a node last had reason to expect a change of the payment. It is zero until a node has seen that the
 	// attempt has ended.
@@ -56,7 +56,7 @@ type WatchLease struct {
 
 // Refund describes a payment that took money but bought nothing.
 type Refund struct {
-	Checkout  [16]byte
+	Checkout  ID
 	Attempt   int
 	Reference string
 	Since     time.Time // when a node first found the payment

@@ -175,21 +175,20 @@ func (s Service) Erase(ctx context.Context, d Data, options privacy.OptionsPolic
 }
 
 func (s Service) eraseLedger(ctx context.Context, d Data) error {
-	ledger := s.Checkouts.Privacy()
 	var reminded []rules.ID
 	for _, r := range d.Reminders {
 		if !slices.Contains(d.exclusive, r.Cart) {
 			reminded = append(reminded, r.Cart)
 		}
 	}
-	if err := forEach(ctx, ledgerCalls, reminded, ledger.EraseReminders); err != nil {
+	if err := forEach(ctx, ledgerCalls, reminded, s.Checkouts.EraseReminders); err != nil {
 		return err
 	}
 	// These come first, because a repeat recognizes them by the addresses in the guest's own checkouts.
-	if err := ledger.Erase(ctx, privacy.IDs{Checkouts: checkout.IDsOf(d.SameAddress)}); err != nil {
+	if err := s.Checkouts.EraseRecords(ctx, privacy.IDs{Checkouts: checkout.IDsOf(d.SameAddress)}); err != nil {
 		return err
 	}
-	return ledger.Erase(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: checkout.IDsOf(d.Checkouts)})
+	return s.Checkouts.EraseRecords(ctx, privacy.IDs{Carts: d.exclusive, Checkouts: checkout.IDsOf(d.Checkouts)})
 }
 
 // The numbers of concurrent calls. The ledger's few connections also serve sales.

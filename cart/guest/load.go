@@ -94,7 +94,7 @@ func (s Service) searchLedger(ctx context.Context, email string) (carts []rules.
 			}
 		}
 	}
-	reminders, err := s.Checkouts.Privacy().Reminders(ctx, email)
+	reminders, err := s.Checkouts.Reminders(ctx, email)
 	for _, r := range reminders {
 		carts = append(carts, r.Cart)
 	}

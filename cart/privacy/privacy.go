@@ -7,7 +7,6 @@
 package privacy
 
 import (
-	"context"
 	"time"
 
 	"cartd/cart/rules"
@@ -63,28 +62,4 @@ type Options struct {
 	// Kept are the checkouts whose orders may still need them. It is empty with [KeepOptions]. These checkouts no longer name
 	// the person, so another erasure would not find them.
 	Kept []rules.ID
-}
-
-// Checkouts is the part of the checkout service that exports and erasures need.
-type Checkouts interface {
-	// RecordMerge makes the exports and erasures of the customer into cover the customer from. While the ledger is
-	// unavailable, it retries in the background. It reports whether the record would survive a crash.
-	RecordMerge(ctx context.Context, from, into string) (saved bool)
-
-	// EraseCustomer erases a customer, and the ids that were merged into that customer. After an error, the caller must
-	// repeat the call.
-	EraseCustomer(ctx context.Context, customer string, options OptionsPolicy, want store.Durability) (Erasure, error)
-
-	// Reminders is like [Ledger.Reminders].
-	Reminders(ctx context.Context, email string) ([]Reminder, error)
-
-	// Undelivered returns those of the checkouts whose checkout.completed event has not been delivered.
-	Undelivered(ctx context.Context, checkouts []rules.ID) ([]rules.ID, error)
-
-	// EraseReminders deletes the reminders of a guest cart.
-	EraseReminders(ctx context.Context, cart rules.ID) error
-
-	// Erase removes the personal data of checkouts, and of all checkouts and reminders of erased guest carts. It does not wait
-	// for a payment.
-	Erase(ctx context.Context, ids IDs) error
 }

@@ -80,7 +80,7 @@ func (n *Node) watchStatus() status.Watches {
 	if refunds := n.sales.refunds.Load(); refunds != nil {
 		for _, r := range *refunds {
 			w.Refunds = append(w.Refunds, status.Refund{
-				Checkout: checkout.ID(r.Checkout).String(), Attempt: r.Attempt, Reference: r.Reference, Since: r.Since, Withheld: r.Withheld,
+				Checkout: r.Checkout.String(), Attempt: r.Attempt, Reference: r.Reference, Since: r.Since, Withheld: r.Withheld,
 				Processing: r.Processing,
 			})
 		}

@@ -109,7 +109,7 @@ func (s *Service) end(ctx context.Context, lease checkout.WatchLease) error {
 	})
 	if refunded {
 		s.refunded.Add(1)
-		s.log.Info("refunded a payment that bought nothing", "checkout", checkout.ID(lease.Checkout).String(), "attempt", lease.Attempt)
+		s.log.Info("refunded a payment that bought nothing", "checkout", lease.Checkout.String(), "attempt", lease.Attempt)
 	}
 	return err
 }

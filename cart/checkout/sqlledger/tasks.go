@@ -31,7 +31,7 @@ func (l *Ledger) Tasks(ctx context.Context, q checkout.TaskQuery, now time.Time)
 	counted := t.add(args, "SELECT kind, count(*)"+fromTasks+"GROUP BY kind")
 
 	var ofCheckout string
-	if q.Checkout != [16]byte{} {
+	if q.Checkout != (checkout.ID{}) {
 		args = maps.Clone(args)
 		args["checkout"] = q.Checkout[:]
 		args["late"] = int64(math.MaxInt64)

@@ -45,7 +45,7 @@ func TestUndeliveredOrderIsATask(t *testing.T) {
 			}
 		}
 		expect("at first", now, 0, "")
-		for id, want := range map[[16]byte][]checkout.Task{sold.ID: {order}, {1}: nil} {
+		for id, want := range map[checkout.ID][]checkout.Task{sold.ID: {order}, {1}: nil} {
 			page, err := s.l.Tasks(t.Context(), checkout.TaskQuery{Checkout: id, Limit: 10}, now)
 			s.Check(err)
 			s.Equal("the tasks of one checkout", page.Tasks, want)

@@ -193,7 +193,7 @@ func TestLeasesDoNotOverlap(t *testing.T) {
 		now := time.Now().Add(time.Minute)
 		first, err := s.l.LeaseWatches(t.Context(), now, 1)
 		s.Check(err)
-		s.Equal("the most overdue watch", checkout.ID(first[0].Checkout), oldest.Row.ID)
+		s.Equal("the most overdue watch", first[0].Checkout, oldest.Row.ID)
 
 		var leased [nodes][]checkout.WatchLease
 		var all sync.WaitGroup
