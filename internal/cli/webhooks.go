@@ -90,14 +90,14 @@ func (p *ledgerConfig) open(ctx context.Context, access ledgerAccess) (*sqlledge
 		return sqlite.OpenExisting(ctx, p.dataDir)
 	}
 	file := p.urlFiles.ofLedger(p.ledgerURL)
-	l, err := postgres.Open(ctx, url, postgres.Options{URLFile: file, ReadOnly: true})
+	l, err := postgres.OpenCommon(ctx, url, postgres.Options{URLFile: file, ReadOnly: true})
 	if err != nil || access == readOnly {
 		return l, err
 	}
 	if err := l.Close(); err != nil {
 		return nil, err
 	}
-	return postgres.Open(ctx, url, postgres.Options{URLFile: file, FsyncElsewhere: p.fsync.elsewhere})
+	return postgres.OpenCommon(ctx, url, postgres.Options{URLFile: file, FsyncElsewhere: p.fsync.elsewhere})
 }
 
 func listWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, _ []string) error {

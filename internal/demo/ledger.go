@@ -51,3 +51,10 @@ func (l link) Run(ctx context.Context, t sqlledger.Transaction) error {
 	}
 	return l.Database.Run(ctx, t)
 }
+
+func (l link) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	if l.cutOff() {
+		return errCutOff
+	}
+	return l.Database.RunConfirmed(ctx, t)
+}

@@ -18,7 +18,7 @@ const maxFollowers = 3
 
 // reviewFollowers decides whether this node follows the ledger, and announces whether it does. self is this node.
 func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
-	ledger := n.sales.ledger
+	ledger := n.sales.shared
 	id, _ := ledger.ID(ctx) // empty during an outage, so that no peer matches
 	// A peer can stand in for this node only if it retains the same sales for as long, also across a restart.
 	terms := fmt.Sprintf("%.32s %d %t", id, n.config.DatabaseLag.Milliseconds(), n.config.usesDataDir())
@@ -45,7 +45,7 @@ func (n *Node) reviewFollowers(ctx context.Context, self replication.Member) {
 // exchangeChecks ends this node's wait once one of its stand-ins has found the ledger complete, or none is linked. Later
 // followers do not count, because they never read the lost sales. It then announces this node's latest check.
 func (n *Node) exchangeChecks(self replication.Member) {
-	passed, noticed := n.sales.ledger.HealthChecks()
+	passed, noticed := n.sales.shared.HealthChecks()
 	var peerWaits, standInLinked, confirmed, represented bool
 	n.region.Core().EachAnnouncement(topics.LedgerCheck.Name(), func(peer replication.Member, linked bool, value string) {
 		if !linked {
@@ -62,10 +62,10 @@ func (n *Node) exchangeChecks(self replication.Member) {
 		}
 	})
 	if confirmed || !standInLinked {
-		n.sales.ledger.Resume(noticed)
+		n.sales.shared.Resume(noticed)
 	}
 
-	health := n.sales.ledger.Health()
+	health := n.sales.shared.Health()
 	n.sales.identified = n.sales.identified || health.Identified
 	own := ledgerCheck{waits: noticed != sqlledger.HealthCheck{}, passed: passed}
 	switch {

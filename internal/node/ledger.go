@@ -35,7 +35,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	}
 	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != "", Audited: true}
 	if url := c.ledgerURL(); url != "" {
-		s.ledger, s.location, err = n.connectLedger(ctx, url, o)
+		err = n.connectLedger(ctx, url, o)
 		n.warnOfOldLedger()
 	} else {
 		s.location = filepath.Join(c.DataDir, fileledger.FileName)
@@ -77,14 +77,16 @@ func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlled
 // ledger would be wrong: an erasure would then succeed and leave the customer's data in the file.
 type unopenedLedger struct{ err error }
 
-func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error { return u.err }
-func (u unopenedLedger) ID() (string, error)                              { return "", u.err }
-func (unopenedLedger) Close() error                                       { return nil }
+func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error          { return u.err }
+func (u unopenedLedger) RunConfirmed(context.Context, sqlledger.Transaction) error { return u.err }
+func (u unopenedLedger) ID() (string, error)                                       { return "", u.err }
+func (unopenedLedger) Close() error                                                { return nil }
 
-func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (l *sqlledger.Ledger, at string, err error) {
-	at, err = pg.Address(url)
+func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (err error) {
+	s := &n.sales
+	s.location, err = pg.Address(url)
 	if err != nil {
-		return nil, "", err
+		return err
 	}
 	o := pgledger.Options{Options: common, Lazy: true, FsyncElsewhere: n.config.FsyncElsewhere, Lag: n.config.DatabaseLag}
 	o.Timeout = n.config.Checkout.LedgerTimeout
@@ -102,8 +104,13 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}
-	l, err = pgledger.Open(ctx, url, o)
-	return l, at, err
+
+	s.shared, err = pgledger.Open(ctx, url, o)
+	if err != nil {
+		return err
+	}
+	s.ledger = s.shared.Ledger
+	return nil
 }
 
 // neverSetUp reports whether the ledger error err only means that the shop does not use checkout. That is the case if

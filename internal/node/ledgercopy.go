@@ -23,8 +23,8 @@ func (n *Node) watchForLedgerCopy() {
 	var own uint32
 	var others []replication.Announcement
 	_, conflict, _ := n.sales.gate.status() // a ledger with another id has its own report
-	if n.sales.ledger.Health().Identified && conflict == "" {
-		passed, _ := n.sales.ledger.HealthChecks()
+	if n.sales.shared.Health().Identified && conflict == "" {
+		passed, _ := n.sales.shared.HealthChecks()
 		own = passed.Server
 		others, _ = n.region.Announcements(topics.LedgerCheck.Name())
 	}

@@ -228,7 +228,7 @@ func TestOneLedgerIsNoCopy(t *testing.T) {
 	standby.Promote(t)
 	pooler.Lead(t, standby)
 	await(t, "the nodes use the promoted server", func() bool {
-		return nodes[1].sales.ledger.Health().Identified && nodes[2].sales.ledger.Health().Identified
+		return nodes[1].sales.shared.Health().Identified && nodes[2].sales.shared.Health().Identified
 	})
 	wantNoReport()
 }

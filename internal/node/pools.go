@@ -12,11 +12,11 @@ func (n *Node) poolStatus(doc *status.Document) (pools []status.Pool) {
 		s := db.Stats()
 		pools = append(pools, status.Pool{Server: serverOf(n.storeLocation), Carts: s.Writers.Max + s.Readers.Max, Allowed: db.AllowedConns()})
 	}
-	if n.sales.ledger == nil || n.config.ledgerURL() == "" || doc.Checkout.NotSetUp {
+	if n.sales.shared == nil || doc.Checkout.NotSetUp {
 		return pools
 	}
 	ledger := status.Pool{Server: serverOf(n.sales.location)}
-	ledger.Ledger, ledger.Allowed = n.sales.ledger.Connections()
+	ledger.Ledger, ledger.Allowed = n.sales.shared.Connections()
 	if len(pools) > 0 && pools[0].Server == ledger.Server {
 		pools[0].Ledger = ledger.Ledger
 		return pools

@@ -32,7 +32,7 @@ var sameLedgerServer = agreement{
 // are not members, and announce no health checks. This node never changes its server for that reason, because one misdirected
 // member could then move the whole shop to a copy.
 func (n *Node) findPromotedLedger(ledgerID string) (violated *agreement, conflict string) {
-	for _, r := range n.sales.ledger.Rivals() {
+	for _, r := range n.sales.shared.Rivals() {
 		if !r.Unused {
 			continue
 		}
@@ -54,8 +54,8 @@ func (n *Node) secondPrimaries() (all []status.SecondPrimary) {
 	if n.database != nil {
 		rivals = n.database.Rivals()
 	}
-	if n.sales.ledger != nil {
-		rivals = append(rivals, n.sales.ledger.Rivals()...)
+	if n.sales.shared != nil {
+		rivals = append(rivals, n.sales.shared.Rivals()...)
 	}
 	for _, r := range rivals {
 		listed := slices.ContainsFunc(all, func(p status.SecondPrimary) bool { return p.Server == r.Host })

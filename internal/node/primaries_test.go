@@ -44,8 +44,8 @@ func awaitSelling(t *testing.T, n *Node) {
 
 func wantServerInUse(t *testing.T, n *Node, server *pgtest.Server) {
 	t.Helper()
-	await(t, "the node finds the other server", func() bool { return len(n.sales.ledger.Rivals()) == 1 })
-	if got := n.sales.ledger.Rivals()[0].InUse; !strings.HasPrefix(got, server.Dir()) {
+	await(t, "the node finds the other server", func() bool { return len(n.sales.shared.Rivals()) == 1 })
+	if got := n.sales.shared.Rivals()[0].InUse; !strings.HasPrefix(got, server.Dir()) {
 		t.Errorf("the node uses %s, want %s", got, server.Dir())
 	}
 }

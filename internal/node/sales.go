@@ -10,6 +10,7 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/cart/checkout"
+	pgledger "cartd/cart/checkout/postgres"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/checkout/webhook"
 	"cartd/cart/rules"
@@ -27,6 +28,7 @@ const (
 type sales struct {
 	checkouts  atomic.Pointer[checkout.Service]
 	ledger     *sqlledger.Ledger      // nil if there is no ledger, or if Hooks.Ledger replaces it
+	shared     *pgledger.Ledger       // the same ledger if it is in PostgreSQL, as always in a cluster; otherwise nil
 	location   string                 // file path or database address, without a password
 	openErr    error                  // set if the ledger file could not be opened
 	file       fileutil.DeletionWatch // of the ledger's file, if it has one
@@ -42,7 +44,12 @@ type sales struct {
 }
 
 // polled returns the ledger for background work, whose polls run no statements while nothing is pending.
-func (s *sales) polled() sqlledger.Polled { return sqlledger.Polled{Ledger: s.ledger} }
+func (s *sales) polled() sqlledger.Polled {
+	if s.shared != nil {
+		return s.shared.Polled()
+	}
+	return sqlledger.Polled{Ledger: s.ledger}
+}
 
 func (n *Node) hasCheckout() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
 
@@ -223,11 +230,11 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		},
 	}
 	report.LedgerID, report.Refusal, report.Uncompared = s.gate.status()
-	report.Follower = s.ledger != nil && s.ledger.WasFollowing()
 	report.Incomplete = s.auditor.loss()
 	report.CopyUsedBy = s.copies.user()
-	if s.ledger != nil {
-		report.DiskError = errorText(s.ledger.Health().DiskErr)
+	if s.shared != nil {
+		report.Follower = s.shared.WasFollowing()
+		report.DiskError = errorText(s.shared.Health().DiskErr)
 	}
 	if l := s.counts.Load(); l != nil {
 		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice

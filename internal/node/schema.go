@@ -5,8 +5,8 @@ func (n *Node) awaitingMigration() (features []string) {
 	if n.database != nil {
 		features = n.database.AwaitingMigration()
 	}
-	if n.sales.ledger != nil {
-		features = append(features, n.sales.ledger.AwaitingMigration()...)
+	if n.sales.shared != nil {
+		features = append(features, n.sales.shared.AwaitingMigration()...)
 	}
 	return features
 }

@@ -102,7 +102,7 @@ func (c *Config) postgresHasData(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 
-	l, err := pgledger.Open(ctx, c.DatabaseURL, pgledger.Options{ReadOnly: true, Timeout: storeCheckTimeout})
+	l, err := pgledger.OpenCommon(ctx, c.DatabaseURL, pgledger.Options{ReadOnly: true, Timeout: storeCheckTimeout})
 	return hasSales(ctx, l, err)
 }
 

@@ -22,8 +22,8 @@ func (n *Node) unreachedDatabase() string {
 		}
 	}
 
-	hasSeparateLedger := n.sales.ledger != nil && n.config.Checkout.LedgerURL != ""
-	if hasSeparateLedger && n.sales.ledger.Health().NeverReached {
+	hasSeparateLedger := n.sales.shared != nil && n.config.Checkout.LedgerURL != ""
+	if hasSeparateLedger && n.sales.shared.Health().NeverReached {
 		if n.region.Core().AwaitsAnnouncements() {
 			return "waiting for the peers to announce whether they reach the ledger"
 		}

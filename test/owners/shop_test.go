@@ -51,7 +51,7 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *shop)) {
 		test(t, openShop(t, must(fileledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))))
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {
-		test(t, openShop(t, must(postgres.Open(t.Context(), pgtest.New(t), postgres.Options{}))))
+		test(t, openShop(t, must(postgres.OpenCommon(t.Context(), pgtest.New(t), postgres.Options{}))))
 	})
 }
 

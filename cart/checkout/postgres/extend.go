@@ -27,8 +27,8 @@ func (w *watched) apply(ctx context.Context, mode additions.Mode) additions.Resu
 	return result
 }
 
-// AwaitingMigration implements [sqlledger.Ledger.AwaitingMigration]. It includes the tables that the role may not use.
-func (w *watched) AwaitingMigration() (features []string) {
+// awaitingMigration names the features that wait for cartd migrate, or whose tables the role may not use.
+func (w *watched) awaitingMigration() (features []string) {
 	waiting := w.unmigrated.Features()
 	missing := w.state.Load().missing
 	for _, a := range additions.Ledger.Additions {

@@ -36,16 +36,6 @@ type change struct {
 	at int64 // Unix microseconds
 }
 
-// SetFollower implements [sqlledger.Ledger.SetFollower].
-func (w *watched) SetFollower(follower bool) { w.relieved.Store(!follower) }
-
-// Following implements [sqlledger.Ledger.Following].
-func (w *watched) Following() bool {
-	last := w.followedAt.Load()
-	current := last != nil && time.Since(*last) < overlap
-	return current && !w.relieved.Load() && w.state.Load().err == nil
-}
-
 // follow retains the changes of all processes since the previous call. On a new server, or if this process has just become
 // a follower, it goes back by the whole lag. After errBehind or a failure, the next call reads only the remaining changes.
 //

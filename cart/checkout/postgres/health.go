@@ -1,10 +1,6 @@
 package postgres
 
-import (
-	"time"
-
-	"cartd/cart/checkout/sqlledger"
-)
+import "time"
 
 // diskFullFor is how long a write's failure is reported. A later success does not show that there is space again, because
 // some writes still fit into existing pages.
@@ -30,10 +26,4 @@ func (w *watched) diskErr() error {
 		return nil
 	}
 	return failure.err
-}
-
-// Health implements [sqlledger.Ledger.Health].
-func (w *watched) Health() sqlledger.Health {
-	s := w.state.Load()
-	return sqlledger.Health{NeverReached: !w.db.Source().WasReached(), Available: s.err == nil, Identified: s.incarnation != "", DiskErr: w.diskErr()}
 }

@@ -57,7 +57,7 @@ func (o Options) statementTimeout() time.Duration { return max(o.Timeout, minSta
 // Open opens the ledger at a URL such as postgres://user:password@host:5432/database, and migrates its schema. If the
 // database must not be used, the error wraps [pg.ErrUnsafe] or [additions.ErrNewerSchema]. Errors never contain
 // the password. The caller must close the ledger.
-func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
+func Open(ctx context.Context, url string, opts Options) (*Ledger, error) {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := pg.Open(url, pg.DBOptions{
 		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
@@ -91,7 +91,16 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	running, w.stop = context.WithCancel(context.Background())
 	w.running.Go(func() { w.watch(running) })
 	w.running.Go(func() { w.keepIndexed(running) })
-	return sqlledger.New(w, opts.Options, w.retained), nil
+	return &Ledger{Ledger: sqlledger.New(w, opts.Options, w.retained), w: w}, nil
+}
+
+// OpenCommon is like [Open], for a caller that works with any kind of SQL ledger.
+func OpenCommon(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
+	l, err := Open(ctx, url, opts)
+	if err != nil {
+		return nil, err
+	}
+	return l.Ledger, nil
 }
 
 // firstCheck runs the initial health check. With Options.Lazy it first pings the server with a short timeout, so that a

@@ -53,7 +53,7 @@ func startServer(t *testing.T, settings ...string) *pgtest.Server {
 // node is the ledger of one process.
 type node struct {
 	ledgertest.Shop
-	l *sqlledger.Ledger
+	l *Ledger
 }
 
 func open(t *testing.T, url string, opts Options) node {

@@ -39,7 +39,7 @@ func TestLostReceipt(t *testing.T) {
 				open(t, url, seller)
 			case "restore":
 				backup := open(t, strings.Replace(url, "/"+remedy, "/backup_"+remedy, 1), Options{ReadOnly: true})
-				_, err = n.l.Join(t.Context(), backup.l, nil)
+				_, err = n.l.Join(t.Context(), backup.l.Ledger, nil)
 			case "accept":
 				_, err = n.l.Accept(t.Context(), time.Now())
 			}

@@ -57,17 +57,6 @@ func (r *recovery) resume(noticed sqlledger.HealthCheck) {
 	r.resumed = r.noticed == noticed
 }
 
-// HealthChecks implements [sqlledger.Ledger.HealthChecks].
-func (w *watched) HealthChecks() (passed, noticed sqlledger.HealthCheck) {
-	return w.recovery.progress()
-}
-
-// Resume implements [sqlledger.Ledger.Resume].
-func (w *watched) Resume(noticed sqlledger.HealthCheck) { w.recovery.resume(noticed) }
-
-// WasFollowing implements [sqlledger.Ledger.WasFollowing].
-func (w *watched) WasFollowing() bool { return w.recovery.follower.Load() }
-
 // checkAt identifies a health check that began at a time of the server's clock.
 func (s server) checkAt(now time.Time) sqlledger.HealthCheck {
 	return sqlledger.HealthCheck{Server: sqlledger.HashServer(s.id, s.incarnation), At: now.UnixMicro()}

@@ -133,7 +133,7 @@ func TestSavedSales(t *testing.T) {
 		execute(t, url, truncateAll)
 		n := open(t, server.Database(t, "other"), opts)
 		n.Equal("sales in another ledger", n.stats().Uncleared, int64(0))
-		_, err := n.l.Join(t.Context(), open(t, url, Options{}).l, nil)
+		_, err := n.l.Join(t.Context(), open(t, url, Options{}).l.Ledger, nil)
 		n.Check(err)
 		n.await("the file is deleted", func() bool { return len(n.files(opts)) == 0 })
 		n.Equal("sales after the restore", n.stats().Uncleared, int64(1))

@@ -110,7 +110,7 @@ func (w *watched) Summary() *sqlledger.Summary {
 	return found.summary
 }
 
-// RelievedSummary returns nil for a follower. Otherwise it is like Summary, but may predate this process's writes.
+// RelievedSummary implements [sqlledger.Summarizer].
 func (w *watched) RelievedSummary() *sqlledger.Summary {
 	found := w.recentSurvey()
 	if found == nil || !w.relieved.Load() {

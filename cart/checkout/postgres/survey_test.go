@@ -11,13 +11,13 @@ import (
 
 // awaitSummary waits until the summary of a ledger that expects no checkout is in use.
 func (n node) awaitSummary() sqlledger.Polled {
-	p := sqlledger.Polled{Ledger: n.l}
+	p := n.l.Polled()
 	n.await("the ledger has a summary", func() bool { _, ok := p.AuditSummary(time.Now()); return ok })
 	return p
 }
 
 func (n node) lease(at time.Time) int {
-	events, err := sqlledger.Polled{Ledger: n.l}.Lease(n.Context(), at, at.Add(time.Minute), 10, 10)
+	events, err := n.l.Polled().Lease(n.Context(), at, at.Add(time.Minute), 10, 10)
 	n.Check(err)
 	return len(events)
 }

@@ -14,7 +14,6 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	"cartd/internal/base/pg"
-	"cartd/internal/base/pg/primary"
 	"cartd/migrations/additions"
 )
 
@@ -74,7 +73,6 @@ type watched struct {
 
 var (
 	_ sqlledger.Database   = (*watched)(nil)
-	_ sqlledger.Confirmer  = (*watched)(nil)
 	_ sqlledger.Summarizer = (*watched)(nil)
 )
 
@@ -101,17 +99,11 @@ func (w *watched) ID() (string, error) {
 	return s.id, s.err
 }
 
-// Connections implements [sqlledger.Ledger.Connections].
-func (w *watched) Connections() (pool, allowed int) { return w.db.MaxConns(), w.db.AllowedConns() }
-
-// Rivals implements [sqlledger.Ledger.Rivals].
-func (w *watched) Rivals() []primary.Rival { return w.db.Source().Chooser().Rivals() }
-
 func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
 	return w.run(ctx, t, unconfirmed)
 }
 
-// RunConfirmed implements [sqlledger.Confirmer]. A read-only ledger, which may be on a standby, skips the confirmation
+// RunConfirmed implements [sqlledger.Database]. A read-only ledger, which may be on a standby, skips the confirmation
 // because its results reach no client.
 func (w *watched) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
 	if w.opts.ReadOnly {

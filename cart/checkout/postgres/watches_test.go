@@ -173,12 +173,12 @@ func TestLedgerWithoutTheWatchTable(t *testing.T) {
 	n.Equal("watches", []any{due.Watches, len(n.leaseWatches(o.Row.ExpiresAt)), len(refunds), n.stats().Watches}, []any{false, 0, 0, checkout.WatchStats{}})
 
 	source.managedPurchase(offerWithHolds(0))
-	_, err = n.l.Join(t.Context(), source.l, nil)
+	_, err = n.l.Join(t.Context(), source.l.Ledger, nil)
 	n.Check(err)
 	source.watched(ledgertest.Fresh(""))
-	_, err = n.l.Join(t.Context(), source.l, nil)
+	_, err = n.l.Join(t.Context(), source.l.Ledger, nil)
 	n.Equal("a join of a live watch fails", errors.Is(err, checkout.ErrNoWatchTable), true)
-	_, err = source.l.Join(t.Context(), n.l, nil)
+	_, err = source.l.Join(t.Context(), n.l.Ledger, nil)
 	n.Check(err)
 }
 

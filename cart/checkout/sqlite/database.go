@@ -101,6 +101,11 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 	return nil
 }
 
+// RunConfirmed is the same as Run, because SQLite makes a commit durable before it becomes visible.
+func (d *database) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	return d.Run(ctx, t)
+}
+
 func isDiskError(err error) bool {
 	primary := codeOf(err) & 0xff
 	return primary == sqlite3.SQLITE_FULL || primary == sqlite3.SQLITE_IOERR

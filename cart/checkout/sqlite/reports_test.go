@@ -30,6 +30,10 @@ func (p planner) Run(ctx context.Context, t sqlledger.Transaction) error {
 	return p.database.Run(ctx, t)
 }
 
+func (p planner) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	return p.Run(ctx, t)
+}
+
 func openDatabase(t *testing.T) *database {
 	t.Helper()
 	d, err := openFile(t.Context(), filepath.Join(t.TempDir(), FileName))

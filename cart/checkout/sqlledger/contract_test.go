@@ -51,7 +51,7 @@ func onSQLite(t *testing.T) shop {
 // onPostgres opens a ledger that retains nothing for a failover. Tests purge at future dates, which deletes recent sales and
 // would look like a rollback.
 func onPostgres(t *testing.T) shop {
-	l, err := postgres.Open(t.Context(), pgtest.New(t), postgres.Options{Options: sqlledger.Options{Webhooks: true}})
+	l, err := postgres.OpenCommon(t.Context(), pgtest.New(t), postgres.Options{Options: sqlledger.Options{Webhooks: true}})
 	return newShop(t, l, err)
 }
 

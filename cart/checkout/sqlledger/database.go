@@ -14,16 +14,12 @@ type Database interface {
 	// Run runs the statements as one transaction and sets their Rows. A read-only transaction sees one consistent
 	// snapshot. The error wraps ErrDuplicate if a unique constraint was violated.
 	Run(ctx context.Context, t Transaction) error
+	// RunConfirmed is like Run, but succeeds only if everything that t has read is durable. On some servers, a commit becomes
+	// visible before that. Run already guarantees it for a transaction that writes or locks a row.
+	RunConfirmed(ctx context.Context, t Transaction) error
 	// ID returns the ledger's id without a round trip, or an error if the ledger is currently unusable.
 	ID() (string, error)
 	Close() error
-}
-
-// Confirmer is an optional interface of a [Database] in which a commit can become visible before it is durable.
-type Confirmer interface {
-	// RunConfirmed is like Run, but succeeds only if everything that t has read is durable. Run already guarantees that for a
-	// transaction that writes or locks a row.
-	RunConfirmed(ctx context.Context, t Transaction) error
 }
 
 var (

@@ -75,10 +75,7 @@ func (l *Ledger) run(ctx context.Context, args Args, statements ...string) ([][]
 
 // runConfirmed runs a transaction that may write nothing, but whose result is reported to a client or changes a cart.
 func (l *Ledger) runConfirmed(ctx context.Context, t Transaction) error {
-	if db, ok := l.db.(Confirmer); ok {
-		return db.RunConfirmed(ctx, t)
-	}
-	return l.db.Run(ctx, t)
+	return l.db.RunConfirmed(ctx, t)
 }
 
 // runAndGet runs a transaction that ends by reading a checkout. If t writes, it must lock that checkout.

@@ -170,6 +170,10 @@ type interceptor struct {
 	edit rewrite
 }
 
+func (db *interceptor) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	return db.Run(ctx, t)
+}
+
 func (db *interceptor) Run(ctx context.Context, t sqlledger.Transaction) error {
 	if t.ReadOnly() {
 		return db.Database.Run(ctx, t)

@@ -77,7 +77,7 @@ func (r *recorder) Run(ctx context.Context, t sqlledger.Transaction) error {
 }
 
 func (r *recorder) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
-	return r.Database.(sqlledger.Confirmer).RunConfirmed(r.recording(ctx, t), t)
+	return r.Database.RunConfirmed(r.recording(ctx, t), t)
 }
 
 func (r *recorder) recording(ctx context.Context, t sqlledger.Transaction) context.Context {

@@ -52,22 +52,35 @@ func NewSummary(id string, r []any) *Summary {
 	return s
 }
 
-// Summarizer is an optional interface of a [Database] that reads a [Summary] with each of its health checks.
+// Summarizer is a database that reads a [Summary] with each of its health checks.
 type Summarizer interface {
 	// Summary returns the latest summary without a round trip. It returns nil if the ledger is unusable, if the summary
 	// is over a second old, or if this process has written to the ledger since.
 	Summary() *Summary
+	// RelievedSummary returns nil unless other processes are the ledger's followers. It is like Summary, but may predate this
+	// process's writes.
+	RelievedSummary() *Summary
 }
 
 // Polled is a [Ledger] for callers that poll it. Its polls run no statement if the latest [Summary] shows that they would
 // find nothing. They may therefore find another process's change one health check later than the Ledger's methods would.
-type Polled struct{ *Ledger }
+type Polled struct {
+	*Ledger
+	Summaries Summarizer // nil if the database has none, so that every poll runs
+}
 
 func (p Polled) summary() *Summary {
-	if db, ok := p.db.(Summarizer); ok {
-		return db.Summary()
+	if p.Summaries == nil {
+		return nil
 	}
-	return nil
+	return p.Summaries.Summary()
+}
+
+func (p Polled) relievedSummary() *Summary {
+	if p.Summaries == nil {
+		return nil
+	}
+	return p.Summaries.RelievedSummary()
 }
 
 // reached reports whether a deadline is set and not after now.

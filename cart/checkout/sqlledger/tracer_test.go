@@ -15,7 +15,7 @@ import (
 func openTraced(t *testing.T, url string, lag time.Duration) shop {
 	t.Helper()
 	opts := postgres.Options{Options: sqlledger.Options{Webhooks: true}, Lag: lag, Timeout: time.Minute, Tracer: batchTracer{}}
-	l, err := postgres.Open(t.Context(), url, opts)
+	l, err := postgres.OpenCommon(t.Context(), url, opts)
 	return newShop(t, l, err)
 }
 

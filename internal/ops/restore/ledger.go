@@ -179,7 +179,7 @@ const ledgerTimeout = 30 * time.Second
 
 func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, error) {
 	if isDatabaseURL(from) {
-		return pgledger.Open(ctx, from, pgledger.Options{ReadOnly: true, Timeout: ledgerTimeout})
+		return pgledger.OpenCommon(ctx, from, pgledger.Options{ReadOnly: true, Timeout: ledgerTimeout})
 	}
 	return fileledger.OpenBackup(ctx, from)
 }
@@ -203,7 +203,7 @@ func (t Target) HasSeparateLedger() bool {
 func (t Target) OpenLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {
 	o := sqlledger.Options{Logger: log}
 	if url := t.ledgerURL(); url != "" {
-		return pgledger.Open(ctx, url, pgledger.Options{
+		return pgledger.OpenCommon(ctx, url, pgledger.Options{
 			Options:        o,
 			URLFile:        t.ledgerURLFile(),
 			FsyncElsewhere: t.FsyncElsewhere,
@@ -218,7 +218,7 @@ func (t Target) hasLedger(ctx context.Context) (bool, error) {
 	var l *sqlledger.Ledger
 	var err error
 	if url := t.ledgerURL(); url != "" {
-		l, err = pgledger.Open(ctx, url, pgledger.Options{URLFile: t.ledgerURLFile(), ReadOnly: true})
+		l, err = pgledger.OpenCommon(ctx, url, pgledger.Options{URLFile: t.ledgerURLFile(), ReadOnly: true})
 	} else {
 		l, err = fileledger.OpenExisting(ctx, t.DataDir)
 	}
