@@ -361,8 +361,11 @@ func (isolatedReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool))
 
 // An EventSource that reconnects to a lagging region is accepted, and receives no state that it has already seen.
 func TestEventsInARegionThatIsBehind(t *testing.T) {
-	eu := open(t, dev)
-	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
+	sharedSecret := func(_ *Options, o *cart.Options) {
+		o.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
+	}
+	eu := open(t, dev, sharedSecret)
+	us := open(t, sharedSecret, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
 	trusted := cart.Access{Trusted: true}
 	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, store.Default)
 	if err != nil {

@@ -5,16 +5,13 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"cartd/api/client"
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 // limit replaces the catalog with one that sells at most the given units of A, for 100 each.
@@ -161,19 +158,6 @@ func TestInvalidHoldsOpenNothing(t *testing.T) {
 	m.do("GET", checkoutsRoute, "", m.admin...).wantContains(`"checkouts":[]`)
 	m.do("GET", holdsRoute, "", m.admin...).wantProblem(422, "validation-failed", "/key")
 	m.do("GET", holdsRoute+"?key=k", "", m.forShopper()...).want(403)
-}
-
-func TestHoldsWaitForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(wire.Orders - 1)
-	m, c := openPricedShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	m.openWith(c, `{"holds":[{"key":"k","quantity":1,"limit":1}]}`, m.storefront...).wantProblem(503, "upgrade-pending", "")
-	m.do("GET", holdsRoute+"?key=k", "", m.admin...).wantProblem(503, "upgrade-pending", "")
-	m.open(c).want(201)
-	m.limit(1)
-	m.open(c).wantProblem(503, "upgrade-pending", "")
-	known.Store(wire.Orders)
-	m.open(c).want(201)
 }
 
 // unmigratedLedger is a ledger that has no tables for holds yet.

@@ -2,13 +2,10 @@ package api
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 const inBerlin = `{"email":"ada@shop.example","shipping_option":"standard",
@@ -125,53 +122,21 @@ func TestQuoteIDWithOwnAdjustments(t *testing.T) {
 	m.openWith(c, withShipping(current), m.storefront...).want(201).wantContains("Berlin")
 }
 
-func TestQuoteIDWaitsForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(wire.Orders)
-	m, c := openPricedShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	id := m.review(&c)
-
-	known.Store(wire.Orders - 1)
-	if early := m.review(&c); early != "" {
-		t.Errorf("got the id %q during an upgrade", early)
-	}
-	m.openWith(c, `{"expected_total":`+eur(1)+`}`, c.credentials...).want(409).wantOmits(id)
-	for _, body := range []string{naming(id), `{"quote\u005fid":null}`} {
-		m.openWith(c, body, c.credentials...).wantProblem(503, "upgrade-pending", "")
-	}
-
-	known.Store(wire.Orders) // as if the old owner had only just rejoined
-	old := versioned{&handlerOwner{Handler: m.handler}, wire.Orders - 1}
-	m.forwardingTo(old).openWith(c, naming(id), c.credentials...).want(201)
-	if len(old.seen) != 0 {
-		t.Error("an older owner got a request with a quote_id")
-	}
-}
-
 func TestQuoteIDCoversTheAmountsOfCodes(t *testing.T) {
-	var known atomic.Uint64
-	m, c := openPricedShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	idsWith := func(code string, amount int64) (released, current string) {
+	m, c := openPricedShop(t)
+	idWith := func(code string, amount int64) string {
 		m.quoteWith(func(*rules.View) (quote.Response, error) {
 			return quote.Response{Adjustments: []quote.Adjustment{
 				{Type: quote.Discount, Amount: amount - 100}, {Type: quote.Discount, Amount: -amount, DiscountCode: code},
 			}}, nil
 		})
-		known.Store(wire.Orders)
-		released = m.review(&c)
-		known.Store(wire.Launch)
-		return released, m.review(&c)
+		return m.review(&c)
 	}
-	plain, current := idsWith("", 70)
-	released, confirmed := idsWith("GIFT", 70)
-	if current != plain || released != plain {
-		t.Errorf("got %q without a code and %q before the upgrade, want %q", current, released, plain)
-	}
+	withoutCodes := idWith("", 70) // release 0.4.0 issued this id whatever the codes paid
+	confirmed := idWith("GIFT", 70)
 	m.openWith(c, naming(confirmed), c.credentials...).want(201)
-	m.openWith(c, naming(released), c.credentials...).want(200)
-	known.Store(wire.Orders) // this node has not heard of the upgrade yet
-	m.openWith(c, naming(confirmed), c.credentials...).want(200)
+	m.openWith(c, naming(withoutCodes), c.credentials...).want(200)
 
-	idsWith("GIFT", 99)
+	idWith("GIFT", 99)
 	m.openWith(c, naming(confirmed), c.credentials...).wantProblem(409, "checkout-conflict", "")
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 func lineID(sku string) rules.LineID {
@@ -167,35 +165,4 @@ func TestPartialSaleKeepsOtherBackEndPrices(t *testing.T) {
 	c.checkout = m.openWith(c, only("X"), c.credentials...).want(201).checkout().ID
 	m.complete(c, "").want(200).wantContains(`"total":` + eur(14))
 	m.askQuote(c, only("Y")).want(200).wantContains(`"total":` + eur(14))
-}
-
-func TestSelectionsPricesAndInvoiceDataWaitForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	m, c := openTwoLines(t, func(_ *Options, o *cart.Options) {
-		known.Store(wire.Orders)
-		o.Wire = known.Load
-	})
-	waits := func(method, path, body string, status int) {
-		t.Helper()
-		headers := slices.Concat(m.storefront, []string{"Cart-Context", c.seen})
-		known.Store(wire.Orders - 1)
-		m.do(method, c.path+path, body, headers...).wantProblem(503, "upgrade-pending", "")
-		known.Store(wire.Orders)
-		m.do(method, c.path+path, body, headers...).want(status)
-	}
-	waits("POST", "/quote", only("A"), 200)
-	waits("POST", "/checkout", only("A"), 201)
-	waits("POST", "/checkout", taxWith(`{"rate":"19"}`), 201)
-	for _, r := range []quote.Response{
-		{Prices: map[rules.LineID]int64{lineID("A"): 1}},
-		{Adjustments: []quote.Adjustment{{Type: quote.Tax, Metadata: &[]rules.Pair{{Name: "rate", Value: "0"}}}}},
-	} {
-		m.respondWith(r)
-		waits("POST", "/quote", "", 200)
-		waits("POST", "/checkout", "", 201)
-	}
-	m.respondWith(quote.Response{})
-	waits("PATCH", "", `{"shipping_address":{"country":"DE","tax_id":"DE1"}}`, 200)
-	waits("PATCH", "", `{"billing_address":{"country":"DE","tax_id":"DE1"}}`, 200)
-	waits("POST", "/checkout", "", 201)
 }

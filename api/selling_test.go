@@ -236,20 +236,6 @@ func TestSellingWaitsForAllNodes(t *testing.T) {
 	}
 }
 
-// An older owner would neither price an add with the shop's catalog, nor ask its quote endpoint.
-func TestOlderOwnersDoNotStandInForTheShop(t *testing.T) {
-	m := openFullShop(t, withLiveCatalog, func(_ *Options, o *cart.Options) { o.Wire = func() uint64 { return rules.WireSelling - 1 } })
-	m.quoteWith(springSale)
-	c, old := m.cartScene(), versioned{&handlerOwner{Handler: m.handler}, rules.WireSelling - 1}
-	entry := m.forwardingTo(old)
-	entry.openWith(c, "", m.storefront...).wantProblem(503, "upgrade-pending", "")
-	entry.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.credentials...).want(200)
-	entry.do("GET", c.path, "", c.credentials...).want(200)
-	if len(old.seen) != 1 {
-		t.Errorf("the old owner got %d requests, want only the read", len(old.seen))
-	}
-}
-
 func TestPlainAddIsNotParsedForNewFields(t *testing.T) {
 	r := &http.Request{Method: "POST", Pattern: lineItemsRoute, Header: http.Header{"Authorization": {"Bearer x"}}}
 	body := new(bufferedBody)

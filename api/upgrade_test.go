@@ -54,30 +54,6 @@ func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	}
 }
 
-// After a node is rolled back, a request whose context uses checkpoints is handled by a node that can parse it. The
-// response has a context that all nodes can parse.
-func TestCheckpointContextAfterRollback(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(rules.WireCheckpoints)
-	s := open(t, func(_ *Options, o *cart.Options) { o.Wire, o.ContextSize, o.Memory = known.Load, 72, 1 })
-	c, held := s.create(`{"currency":"EUR"}`), ""
-	for tries := 0; !rules.NamesCheckpoints(held); tries++ {
-		if tries == 100 {
-			t.Fatal("the context never used checkpoints")
-		}
-		s.do("POST", "/v1/carts", `{"currency":"EUR"}`) // evicts the cart, so that its next load adds a replica ID
-		held = s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).header.Get("Cart-Context")
-	}
-	known.Store(1)
-	old := versioned{&handlerOwner{Handler: s.handler}, 1}
-	for passedOn := range 2 {
-		held = forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
-		if held == "" || rules.NamesCheckpoints(held) || len(old.seen) != passedOn {
-			t.Errorf("got context %q, and the old owner got %d requests", held, len(old.seen))
-		}
-	}
-}
-
 func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)

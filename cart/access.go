@@ -61,7 +61,7 @@ func (s *Service) grants(a Access, state *crdt.State, now time.Time) (deadline t
 	}
 	usesTicket := a.follows && a.Ticket != nil
 	if usesTicket && a.Ticket.current(now) {
-		return a.Ticket.verify(s.ticketKeys(state))
+		return a.Ticket.verify(s.ticketSecrets())
 	}
 	return time.Time{}, false
 }

@@ -119,11 +119,11 @@ func BenchmarkView(b *testing.B) {
 		text := make([]byte, 0, 128)
 		b.ReportAllocs()
 		for b.Loop() {
-			text = v.AppendContext(text[:0])
+			text = v.AppendContext(text[:0], rules.DefaultContextSize)
 		}
 	})
 	b.Run("parse context", func(b *testing.B) {
-		text := string(v.AppendContext(nil))
+		text := string(v.AppendContext(nil, rules.DefaultContextSize))
 		b.ReportAllocs()
 		for b.Loop() {
 			if _, err := rules.ParseContext(v.ID, text); err != nil {

@@ -14,12 +14,12 @@ func contextOfLostCart(t *testing.T, s *Service, id rules.ID, written time.Time,
 	t.Helper()
 	var v rules.View
 	v.Read(id, author{t, 7, written}.apply(rules.Blank("ann", "EUR", written), addN("OLD", 1)), rules.DefaultLimits)
-	text := v.AppendContext(nil)
-	if dated {
-		text = s.AppendContext(nil, &v)
+	if !dated { // as a client has stored it from release 0.2.0
+		return rules.ContextOf(v.State().VV)
 	}
-	c, err := rules.ParseContext(id, string(text))
-	if err != nil || c.Dated() != dated {
+
+	c, err := rules.ParseContext(id, string(s.AppendContext(nil, &v)))
+	if err != nil || !c.Dated() {
 		t.Fatalf("got the context %+v, %v", c, err)
 	}
 	return c
@@ -64,13 +64,4 @@ func TestContextOfPurgedCartInCluster(t *testing.T) {
 		synctest.Sleep(2 * creationLag)
 		check(undated, current)
 	})
-}
-
-func TestContextIsDatedOnlyAfterTheUpgrade(t *testing.T) {
-	s, id := startWithCustomers(t, newFakeStore(), Options{Wire: func() uint64 { return rules.WireCustomers }})
-	var v rules.View
-	v.Read(id, author{t, 7, time.Now()}.apply(rules.Blank("ann", "EUR", time.Now()), addN("A", 1)), rules.DefaultLimits)
-	if text := string(s.AppendContext(nil, &v)); rules.IsDated(text) {
-		t.Errorf("older nodes cannot parse the context %s", text)
-	}
 }

@@ -26,7 +26,7 @@ func (s *Service) newCustomers(o Options) *customer.Manager {
 		Tasks:        env.Tasks,
 		Logger:       env.Log,
 		Timeout:      2 * source.LoadWait,
-		AllKnow:      s.AllKnow,
+		KnowsCluster: s.knowsCluster,
 		Upgraded:     s.upgraded,
 		Key:          o.CustomerKey,
 		GuestErased:  o.GuestErased,

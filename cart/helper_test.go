@@ -214,7 +214,7 @@ func (c *client) contextOf(s *crdt.State) *rules.Context {
 	c.t.Helper()
 	var v rules.View
 	v.Read(c.id, s, rules.DefaultLimits)
-	x, err := rules.ParseContext(c.id, string(v.AppendContext(nil)))
+	x, err := rules.ParseContext(c.id, string(v.AppendContext(nil, rules.DefaultContextSize)))
 	if err != nil {
 		c.t.Fatalf("ParseContext: %v", err)
 	}

@@ -190,7 +190,7 @@ func (m *machine) execute(q *Request, d time.Duration) (Result, error) {
 func (m *machine) saw(t *rapid.T, s *crdt.State) {
 	var v rules.View
 	v.Read(m.id, s, modelLimits)
-	x, err := rules.ParseContext(m.id, string(v.AppendContext(nil)))
+	x, err := rules.ParseContext(m.id, string(v.AppendContext(nil, rules.DefaultContextSize)))
 	if err != nil {
 		t.Fatal(err)
 	}

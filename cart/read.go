@@ -67,30 +67,9 @@ func (s *Service) awaitReadable(ctx context.Context, r *resident.Cart, a Access,
 	return s.reauthorize(r.Durable(), a)
 }
 
-// AppendContext appends the encoded context of v to b, in a format that all nodes can read.
+// AppendContext appends the encoded context of v to b; see [rules.View.AppendContext].
 func (s *Service) AppendContext(b []byte, v *rules.View) []byte {
-	if s.datesContext(v.State()) {
-		return v.AppendDatedContext(b, s.contextSize)
-	}
-	return v.AppendShortContext(b, s.contextSize, s.usesCheckpoints(v.State()))
-}
-
-// usesCheckpoints reports whether the Cart-Context for state may be shortened with checkpoints, which are registers
-// that each stand for many version vector entries. That requires that state has some and that all nodes support them.
-func (s *Service) usesCheckpoints(state *crdt.State) bool {
-	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
-}
-
-// datesContext reports whether the Cart-Context for state says when the cart expires. Only a customer cart needs that,
-// because only its id is used again.
-func (s *Service) datesContext(state *crdt.State) bool {
-	_, ok := rules.CustomerOf(state)
-	return ok && len(state.VV) > 0 && s.AllKnow(rules.WireSelling)
-}
-
-// contextFormatOf returns the options with which AppendContext encodes the context of state.
-func (s *Service) contextFormatOf(state *crdt.State) resident.ContextFormat {
-	return resident.ContextFormat{Checkpoints: s.usesCheckpoints(state), Dated: s.datesContext(state)}
+	return v.AppendContext(b, s.contextSize)
 }
 
 // peek returns the durable state of any cart without an access check, or nil if the cart does not exist. A non-empty
@@ -143,14 +122,14 @@ func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		return render(id, blank), nil
 	}
 	state := s.visibleState(r.Durable(), a)
-	return r.UnlockAndRender(state, s.contextFormatOf(state), render), nil
+	return r.UnlockAndRender(state, render), nil
 }
 
 // RenderState returns a rendering of state, which the caller already has. It does not load the cart or check access. If
 // the cart is in memory and state is its durable state, RenderState shares the cached rendering with [Service.Render],
 // and calls render only if there is none.
 func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
-	return s.table.Render(id, state, s.contextFormatOf(state), render)
+	return s.table.Render(id, state, render)
 }
 
 // ReadChange fills v with the state after, omitting the lines that are unchanged since before. It includes all lines if

@@ -1,7 +1,6 @@
 package cart
 
 import (
-	"fmt"
 	"runtime"
 	"strings"
 	"sync"
@@ -16,20 +15,6 @@ import (
 type headerRendering string
 
 func (headerRendering) Size() int { return 0 }
-
-// The format of a context follows the cluster's wire version, even if the cart is unchanged and its rendering is
-// cached.
-func TestContextUsesCheckpointsOnceAllNodesSupportThem(t *testing.T) {
-	var wire atomic.Uint64
-	c := startWithCart(t, Options{Wire: wire.Load}, agedCart(t, 100))
-	for _, known := range []uint64{1, rules.WireCheckpoints, 1} {
-		wire.Store(known)
-		rendering, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ rules.ID, s *crdt.State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
-		if header := fmt.Sprint(rendering); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
-			t.Errorf("wire version %d: got the wrong context format %q, %v", known, header, err)
-		}
-	}
-}
 
 func TestConcurrentReadersShareARendering(t *testing.T) {
 	c := startWithCart(t, Options{}, agedCart(t, 1))

@@ -22,6 +22,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/wire"
 )
 
 // Scheduler starts and blocks all goroutines of a [Service]. It has the methods Go, Yield, Wait, After and WithTimeout.
@@ -73,8 +74,7 @@ type Options struct {
 	// zero.
 	ContextSize int
 	// TicketSecrets returns one or more secrets that all nodes share and no store contains. Tickets are signed with the
-	// first and verified with any. If it is nil, tickets are signed with the cart's stored token hash, so read access
-	// to the store suffices to forge them.
+	// first and verified with any. If it is nil, the Service accepts only its own tickets.
 	TicketSecrets func() [][]byte
 	// CustomerKey returns the key for deriving customers' cart ids, or the reason that this node currently serves no
 	// customers. It is called for every customer request. If it is nil, there are only guests.
@@ -137,11 +137,15 @@ func New(o Options) *Service {
 		limits:        cmp.Or(o.Limits, rules.DefaultLimits),
 		pricing:       newPricing(o),
 		wire:          o.Wire,
-		caughtUp:      env.CaughtUp,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
 		env:           env,
 	}
+	s.caughtUp = func() bool { return s.knowsCluster() && env.CaughtUp() }
+	if s.ticketSecrets == nil {
+		s.ticketSecrets = randomTicketSecrets()
+	}
+
 	s.initLease()
 	s.customers = s.newCustomers(o)
 	s.table = resident.New(env, resident.Options{
@@ -186,7 +190,10 @@ func (s *Service) Stalled() error { return s.committer.Unavailable() }
 func (s *Service) Limits() rules.Limits { return s.limits }
 
 // AllKnow reports whether every node of every region supports a wire version; see [Options.Wire].
-func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }
+func (s *Service) AllKnow(version uint64) bool { return s.wire == nil || s.wire() >= version }
+
+// knowsCluster reports whether this node has heard from all other nodes and regions; see [wire.Base].
+func (s *Service) knowsCluster() bool { return s.AllKnow(wire.Base) }
 
 // upgraded reports whether no node is known to run an earlier release. Unlike AllKnow, it holds while a node of a cluster
 // with a change log has not heard from the others yet.

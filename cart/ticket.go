@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/crdt"
 )
 
 // TicketTime is how long a ticket can be used to start following a cart.
@@ -19,9 +18,6 @@ const TicketTime = time.Minute
 
 // ticketSkew is how far the clock of the issuing node may be ahead.
 const ticketSkew = time.Minute
-
-// wireTicketSecrets is the first wire version that supports [Options.TicketSecrets].
-const wireTicketSecrets = 2
 
 // Ticket is a short-lived credential for following one cart. It is meant for URLs, where the cart's token would be
 // exposed.
@@ -51,7 +47,7 @@ func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		return Ticket{}, err
 	}
 	t = Ticket{cart: id, expires: uint32(s.env.Clock.Moment().Add(TicketTime).Unix())}
-	key := s.ticketKeys(state)[0]
+	key := s.ticketSecrets()[0]
 	deadline := s.followDeadline(a, state)
 	if deadline.IsZero() {
 		t.proof = t.sign(key)
@@ -106,22 +102,10 @@ func (t Ticket) signWithDeadline(key []byte, deadline uint32) (proof [sha256.Siz
 	return proof
 }
 
-// ticketKeys returns the keys that verify a cart's tickets. The first also signs them. Nodes of 0.1.0 know
-// only the cart's token hash, which every backup contains. That key is therefore used only while such a node is a
-// member, or if [Options.TicketSecrets] is nil.
-func (s *Service) ticketKeys(state *crdt.State) [][]byte {
-	hash, ok := rules.TokenHash(state)
-	var secrets [][]byte
-	if s.ticketSecrets != nil {
-		secrets = s.ticketSecrets()
-		if !ok || s.AllKnow(wireTicketSecrets) {
-			return secrets
-		}
-	}
-	if !ok {
-		hash = rand.Text() // an empty key would let anyone sign
-	}
-	return append([][]byte{[]byte(hash)}, secrets...)
+// randomTicketSecrets returns the default of [Options.TicketSecrets].
+func randomTicketSecrets() func() [][]byte {
+	secrets := [][]byte{[]byte(rand.Text())}
+	return func() [][]byte { return secrets }
 }
 
 // current reports whether t has not expired, and does not expire later than a newly issued ticket could.

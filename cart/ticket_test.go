@@ -17,7 +17,8 @@ import (
 func TestTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, Options{Store: db})
+		o := Options{Store: db, TicketSecrets: randomTicketSecrets()}
+		s := start(t, o)
 		c, other := create(t, s, addN("A", 1)), create(t, s)
 		issued, err := s.Ticket(t.Context(), c.id, c.access(), nil)
 		if err != nil {
@@ -40,7 +41,7 @@ func TestTicket(t *testing.T) {
 			return true
 		}
 		text := issued.String()
-		if !opens(s, c.id, text) || !opens(start(t, Options{Store: db}), c.id, text) {
+		if !opens(s, c.id, text) || !opens(start(t, o), c.id, text) {
 			t.Error("the ticket does not grant access to its cart")
 		}
 		if opens(s, other.id, text) {
@@ -92,34 +93,30 @@ func FuzzTicket(f *testing.F) {
 	})
 }
 
-// Tickets signed with a cart's stored token hash are accepted only while a node of 0.1.0 is a member. No
-// ticket with an excessive lifetime is accepted.
+// A node accepts the tickets that any of its secrets has signed, unless their lifetime is excessive.
 func TestTicketSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		at := func(wire uint64, ahead time.Duration, secrets string) *Service {
-			o := Options{Store: db, Wire: func() uint64 { return wire }, Now: func() time.Time { return time.Now().Add(ahead) }}
+		at := func(ahead time.Duration, secrets string) *Service {
+			o := Options{Store: db, Now: func() time.Time { return time.Now().Add(ahead) }}
 			if secrets != "" {
 				o.TicketSecrets = func() [][]byte { return bytes.Fields([]byte(secrets)) }
 			}
 			return start(t, o)
 		}
-		released, beside, upgraded := at(1, 0, ""), at(1, 0, "a"), at(2, 0, "a")
-		c := create(t, released)
+		node := at(0, "a")
+		c := create(t, node)
 		for _, test := range []struct {
 			name         string
 			maker, taker *Service
 			opens        bool
 		}{
-			{"from a released node", released, beside, true},
-			{"for a released node", beside, released, true},
-			{"from a node that has already seen the upgrade finish", upgraded, beside, true},
-			{"from a backup", released, upgraded, false},
-			{"under a second secret", upgraded, at(2, 0, "b a"), true},
-			{"under an unknown secret", at(2, 0, "b a"), upgraded, false},
-			{"of a clock that is ahead", at(2, ticketSkew, "a"), upgraded, true},
-			{"that lasts too long", at(2, ticketSkew+time.Second, "a"), upgraded, false},
-			{"from a backup, that lasts too long", at(1, time.Hour, ""), beside, false},
+			{"under the same secret", at(0, "a"), node, true},
+			{"under a second secret", node, at(0, "b a"), true},
+			{"under an unknown secret", at(0, "b a"), node, false},
+			{"between nodes without secrets", at(0, ""), at(0, ""), false},
+			{"of a clock that is ahead", at(ticketSkew, "a"), node, true},
+			{"that lasts too long", at(ticketSkew+time.Second, "a"), node, false},
 		} {
 			ticket, err := test.maker.Ticket(t.Context(), c.id, c.access(), nil)
 			if err != nil {
@@ -213,6 +210,7 @@ func TestTicketDeadlineOnSharedDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newDatabase()
 		a, b := db.start(t), db.start(t)
+		b.ticketSecrets = a.ticketSecrets
 		c := create(t, a.Service)
 		expires := time.Now().Add(10 * time.Minute).Truncate(time.Second)
 

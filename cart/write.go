@@ -198,7 +198,7 @@ func (s *Service) editor(a Access) rules.Editor {
 	return rules.Editor{
 		Limits: s.limits, Trusted: a.Trusted,
 		Catalogue: s.pricing.catalog(), Live: s.pricing.unconsulted,
-		Clock: s.env.Clock.Wall, Now: s.env.Clock.Moment(), ContextSize: s.contextSize, Wire: s.wire, CaughtUp: s.caughtUp,
+		Clock: s.env.Clock.Wall, Now: s.env.Clock.Moment(), ContextSize: s.contextSize, CaughtUp: s.caughtUp,
 	}
 }
 

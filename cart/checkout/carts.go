@@ -16,7 +16,6 @@ type Carts interface {
 	CartContents
 	CartErasures
 	CartReviews
-	Versioned
 
 	Moment() rules.Moment
 	Scheduler() cart.Scheduler

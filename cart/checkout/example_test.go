@@ -50,7 +50,7 @@ func Example() {
 	// The guest opens a checkout with the context of the cart as it was displayed.
 	var view rules.View
 	view.Read(id, created.State, carts.Limits())
-	seen, err := rules.ParseContext(id, string(view.AppendContext(nil)))
+	seen, err := rules.ParseContext(id, string(view.AppendContext(nil, rules.DefaultContextSize)))
 	check(err)
 	opened, err := checkouts.Open(ctx, checkout.OpenRequest{Cart: id, Access: guest, Context: seen})
 	check(err)

@@ -214,7 +214,7 @@ func (r *region) view(h owner) *rules.View {
 }
 
 func contextOf(v *rules.View) *rules.Context {
-	return must(rules.ParseContext(v.ID, string(v.AppendContext(nil))))
+	return must(rules.ParseContext(v.ID, string(v.AppendContext(nil, rules.DefaultContextSize))))
 }
 
 // look returns a request to open a checkout for the cart as the region currently shows it.

@@ -7,7 +7,6 @@ import (
 	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 var (
@@ -20,10 +19,6 @@ var (
 		Reason: Unavailable,
 		Detail: "the ledger has lost sales, so limited products and codes are not sold until the loss is restored or accepted; retry later",
 		Err:    ErrIncomplete,
-	}
-	errHoldsPending = &rules.Error{
-		Reason: rules.UpgradePending,
-		Detail: "the checkout has holds, which some nodes do not enforce yet; retry after the upgrade",
 	}
 	errHoldUnavailable = &rules.Error{
 		Reason: Conflict,
@@ -59,9 +54,6 @@ func (e *shortageError) Unwrap() error { return errHoldUnavailable }
 func (s *Service) checkHolds(ctx context.Context, d *draft, carts []rules.ID) error {
 	if len(d.Holds) == 0 {
 		return nil
-	}
-	if !s.allKnow(wire.Orders) {
-		return errHoldsPending
 	}
 	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.CheckHolds(ctx, d.Holds, carts) })
 	if refusal, ok := errors.AsType[*hold.UnavailableError](err); ok {

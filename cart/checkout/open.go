@@ -53,8 +53,8 @@ type Opened struct {
 // Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
 	defer s.counts.countOutcome(&err)
-	if err := s.checkSelection(q.Selection); err != nil {
-		return Opened{}, err
+	if q.Selection != nil && len(q.Selection) == 0 {
+		return Opened{}, errEmptySelection
 	}
 	opening := s.quotes.Open(q.Cart, q.Access, q.Selection)
 	opened, err := s.openOffer(ctx, q, opening)

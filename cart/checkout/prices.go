@@ -9,17 +9,10 @@ import (
 	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 // PreconditionRequired is the reason for rejecting an [OpenRequest] that needs a QuoteID or an ExpectedTotal.
 const PreconditionRequired rules.Reason = "precondition-required"
-
-// Versioned is the part of [Carts] that knows the versions of the other nodes.
-type Versioned interface {
-	// AllKnow reports whether every node of every region supports a wire version.
-	AllKnow(wire uint64) bool
-}
 
 var (
 	errTotalChanged = &rules.Error{Reason: Conflict, Detail: "the total is not expected_total; review the quote and open the checkout again"}
@@ -103,25 +96,11 @@ func (q *OpenRequest) compare(actual *quote.Quote, currency string) error {
 	return nil
 }
 
-// allKnow reports whether all nodes support a wire version.
-func (s *Service) allKnow(version uint64) bool {
-	return s.carts.AllKnow(version)
-}
-
 // checkTerms validates the parts of q that concern the total.
 func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	asksShop := s.quotes.Asks(d.view.State())
 	own := q.Adjustments != nil || len(q.PrivateMetadata) > 0 || len(q.Holds) > 0
-	delivery := d.ShippingAddress != nil || d.BillingAddress != nil || d.ShippingOption != nil
-	usesSelling := asksShop || own || delivery || q.ExpectedTotal != nil
-	usesTaxID := hasTaxID(d.ShippingAddress) || hasTaxID(d.BillingAddress)
 	switch {
-	case usesSelling && !s.allKnow(rules.WireSelling):
-		return rules.ErrSellingPending // an older node would complete the checkout without its total and addresses
-	case q.QuoteID != "" && !s.allKnow(wire.Orders):
-		return rules.ErrSellingPending // quotes have no ID yet, so a conflict would be wrong
-	case usesTaxID && !s.allKnow(wire.Orders):
-		return rules.ErrSellingPending // an older node would send the webhooks without it
 	case own && !q.Access.Trusted:
 		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments, private_metadata and holds"}
 	case asksShop && q.Adjustments != nil:
@@ -135,8 +114,6 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	}
 	return nil
 }
-
-func hasTaxID(a *rules.Address) bool { return a != nil && a.TaxID != "" }
 
 // checkAdjustments validates a back end's own adjustments, private metadata and holds. Unlike a quote endpoint, the caller
 // can correct discounts that exceed the total, so those are invalid too.

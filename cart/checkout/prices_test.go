@@ -22,17 +22,16 @@ type market struct {
 	catalog *shoptest.Catalog
 	shop    *shoptest.Shop
 	quotes  *quote.Service
-	wire    uint64
 }
 
 // newMarket adds a region to w.
 func newMarket(w *world, name string, products shoptest.Products) *market {
-	m := &market{catalog: &shoptest.Catalog{Products: products, Now: w.now}, shop: &shoptest.Shop{Respond: adjustments}, wire: rules.WireSelling}
+	m := &market{catalog: &shoptest.Catalog{Products: products, Now: w.now}, shop: &shoptest.Shop{Respond: adjustments}}
 	m.region = &region{process: new(process), w: w, options: checkout.Options{Region: name}, database: database{}}
 	m.ctx, m.kill = context.WithCancel(context.Background())
 	m.carts = cart.New(cart.Options{
 		Store: fakeStore{m.database, m.ctx}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
-		Now: w.now, Elapsed: func() time.Duration { return w.elapsed }, LiveCatalog: m.catalog, Wire: func() uint64 { return m.wire },
+		Now: w.now, Elapsed: func() time.Duration { return w.elapsed }, LiveCatalog: m.catalog,
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 	})
 	m.use(m.shop)
@@ -242,17 +241,6 @@ func TestOpeningTerms(t *testing.T) {
 	if c := must(open(backEnd, euros(1005), fee)); frozenTotal(c.Checkout) != "1005" || c.ID == plain.ID {
 		t.Errorf("got %+v", c.Checkout)
 	}
-}
-
-func TestOpeningDuringAnUpgrade(t *testing.T) {
-	m := newMugShop(t)
-	plain, addressed := m.guest(add("MUG", 1)), m.guest(add("MUG", 1), shipTo("DE"))
-	m.wire--
-	equal(t, "with a quote endpoint", reason(m.Open(m.ctx, m.expecting(plain, 1011))), rules.UpgradePending)
-	m.use(nil)
-	equal(t, "with a total", reason(m.Open(m.ctx, m.expecting(plain, 1000))), rules.UpgradePending)
-	equal(t, "with an address", reason(m.Open(m.ctx, m.look(addressed))), rules.UpgradePending)
-	equal(t, "a plain checkout", reason(m.Open(m.ctx, m.look(plain))), "")
 }
 
 func TestExtraTokenOpensACheckoutUntilItExpires(t *testing.T) {

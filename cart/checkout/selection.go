@@ -5,7 +5,6 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 var (
@@ -15,19 +14,6 @@ var (
 		Detail: "this Idempotency-Key has opened a checkout with different line_item_ids; use a new key",
 	}
 )
-
-// checkSelection returns an error if no checkout can open for the selection, whatever the cart contains.
-func (s *Service) checkSelection(lines []rules.LineID) error {
-	switch {
-	case lines == nil:
-		return nil
-	case len(lines) == 0:
-		return errEmptySelection
-	case !s.allKnow(wire.Orders):
-		return rules.ErrSellingPending // an older node that clears the sale could end the prices of other lines
-	}
-	return nil
-}
 
 // selection returns the lines that c was opened for, or nil if it was opened for the whole cart.
 func (c *Checkout) selection() []rules.LineID {

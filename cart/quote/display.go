@@ -88,16 +88,13 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		q.QuantityRules = check.QuantityRules
 		return state, q, nil
 	}
-	if err := s.checkSupported(&response); err != nil {
-		return nil, Quote{}, err
-	}
 	q := assemble(&view, messages, &response)
 	if cart.IsCheckout(ctx) {
 		q.requireShippingOption(&view)
 	}
 	q.QuantityRules = check.QuantityRules
 	if q.Total != nil {
-		s.identify(&q, &view, *q.Total, q.Adjustments)
+		q.identify(&view, *q.Total, q.Adjustments)
 	}
 	return state, q, nil
 }

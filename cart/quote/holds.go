@@ -7,8 +7,8 @@ import (
 
 // allHolds returns a hold for each line whose SKU has a sales limit, followed by the shop's own holds.
 //
-// Release 0.4.0 took no holds for the SKUs in check.LimitOnly, so a shop may send its own for those lines. The hold of such a
-// line then has only the limit, or its units would count twice.
+// A shop may send its own holds for the lines whose SKUs are in check.LimitOnly. The hold of such a line
+// then has only the limit, or its units would count twice.
 func allHolds(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) (holds []hold.Hold) {
 	if len(check.SalesLimits) == 0 {
 		return own

@@ -9,27 +9,19 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
-// identify sets the ID of q, the quote for the cart v, from the given total and adjustments. The ID has the newest form that
-// all nodes support, if any, because an older node would reject an opening that names it.
-func (s *Service) identify(q *Quote, v *rules.View, total int64, adjustments []Adjustment) {
-	if !s.allKnow(wire.Orders) {
-		return
-	}
-	q.ID = idOf(v, total, q.Repriced, "")
+// identify sets the ID of q, the quote for the cart v, from the given total and adjustments.
+func (q *Quote) identify(v *rules.View, total int64, adjustments []Adjustment) {
 	codes := codeAmounts(adjustments)
-	if codes == "" {
-		return
-	}
-	q.otherID = idOf(v, total, q.Repriced, codes)
-	if s.allKnow(wire.Launch) {
-		q.ID, q.otherID = q.otherID, q.ID
+	q.ID = idOf(v, total, q.Repriced, codes)
+	if codes != "" {
+		q.otherID = idOf(v, total, q.Repriced, "")
 	}
 }
 
-// HasID reports whether a node may have issued id for this quote. The IDs of release 0.4.0 do not cover the amounts of codes.
+// HasID reports whether a node may have issued id for this quote. A client may have stored an ID of release 0.4.0, which
+// does not cover the amounts of codes.
 func (q *Quote) HasID(id string) bool { return id != "" && (id == q.ID || id == q.otherID) }
 
 // codeAmounts encodes the sum of each code's adjustments. The total does not imply them: it stays 0 while a gift card pays.

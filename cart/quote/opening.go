@@ -68,17 +68,14 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		}
 		s.cache.forget(o.request.id) // or the cart page would go back to the total that this one replaces
 	}
-	if err := s.checkSupported(&response); err != nil {
-		return Quote{}, nil, err
-	}
 	q := assemble(offer, messagesOf(&check), &response)
 	q.requireShippingOption(offer)
 	switch {
 	case q.Total == nil:
 	case asksShop:
-		s.identify(&q, offer, *q.Total, q.Adjustments)
+		q.identify(offer, *q.Total, q.Adjustments)
 	default:
-		s.identify(&q, offer, check.Subtotal, nil)
+		q.identify(offer, check.Subtotal, nil)
 	}
 	if offer.Covers(state) {
 		o.quote = &q

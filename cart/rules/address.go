@@ -28,7 +28,7 @@ func (a *Address) fields() [len(addressFields)]*string {
 }
 
 // normalized returns a as a cart stores it, or nil if a is nil. The canonical form of a command has the address as it
-// was sent, so that a retry is recognized even if an older node handled the first attempt.
+// was sent, as in the records that every release has stored, so that a retry is recognized.
 func (a *Address) normalized() *Address {
 	if a == nil {
 		return nil
@@ -123,11 +123,6 @@ var countries = strings.Fields(`
 // Sark, Diego Garcia, Ceuta and Melilla, the Canary Islands, Tristan da Cunha and Northern Ireland. Reserved codes that
 // name a group of countries, such as EU, or that only duplicate a country's code, such as UK, are left out.
 var territories = []string{"AC", "CP", "CQ", "DG", "EA", "IC", "TA", "XI"}
-
-// setsTaxID reports whether an optional address of an [Update] has a tax ID.
-func setsTaxID(update **Address) bool {
-	return update != nil && *update != nil && Trim((*update).TaxID) != ""
-}
 
 // address validates an optional address of an [Update].
 func (f *faults) address(pointer string, update **Address) {

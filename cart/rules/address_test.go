@@ -102,12 +102,3 @@ func TestNewFieldsChangeTheFingerprint(t *testing.T) {
 		seen[sum] = true
 	}
 }
-
-func TestNewRegistersWaitForTheUpgrade(t *testing.T) {
-	c := create(t, shop{Wire: func() uint64 { return WireSelling - 1 }})
-	c.wantRejected(UpgradePending, shipTo(paris))
-	c.wantRejected(UpgradePending, adjustableAt("A", 1, 5))
-	_, _, err := c.editor().IssueToken(c.state, NewToken())
-	wantReason(t, err, UpgradePending)
-	c.backEnd(addAt("A", 1, 5), priceOnly("A", 6), Update{Note: new(new("ring"))})
-}

@@ -161,9 +161,6 @@ func supersededBefore(s *State, before crdt.Timestamp) map[uint64]bool {
 // IsCheckpoint reports whether a cart register holds a checkpoint of the version vector, as opposed to client data.
 func IsCheckpoint(r crdt.Register) bool { return strings.HasPrefix(r.Name, prefixCheckpoint) }
 
-// HasCheckpoints reports whether a cart has recorded any checkpoint.
-func HasCheckpoints(s *State) bool { return len(checkpointsOf(s)) > 0 }
-
 // checkpoints is the list of a cart's checkpoint registers, sorted by name.
 type checkpoints crdt.Registers
 

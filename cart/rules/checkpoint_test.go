@@ -36,7 +36,7 @@ func fresh(t testing.TB) *State { return author{t, newReplicaID(), time.Now()}.c
 
 // header returns the Cart-Context value that is sent with s.
 func (c *client) header(s *State) string {
-	return string(viewOf(s).AppendShortContext(nil, DefaultContextSize, HasCheckpoints(s)))
+	return string(viewOf(s).AppendContext(nil, DefaultContextSize))
 }
 
 func (c *client) echo(header string) *Context {
@@ -69,7 +69,7 @@ func TestSummariesAreExact(t *testing.T) {
 			shown = append(shown, regions[i])
 		}
 		for _, s := range shown {
-			x := c.echo(string(viewOf(s).AppendShortContext(nil, 1, true)))
+			x := c.echo(string(viewOf(s).AppendContext(nil, 1)))
 			for _, at := range shown {
 				if seen := x.SeenBy(at); seen != at.VV.Descends(s.VV) || seen && !slices.Equal(x.vector(at), s.VV) {
 					r.Fatalf("context of %v resolved to %v at state %v; SeenBy = %v", s.VV, x.vector(at), at.VV, seen)
@@ -86,7 +86,7 @@ func TestOldCartKeepsAShortContext(t *testing.T) {
 		s = aged(s, 1, DefaultContextSize)
 		var v View
 		v.Read(c.id, s, DefaultLimits)
-		header, whole := c.header(s), string(v.AppendContext(nil))
+		header, whole := c.header(s), string(v.AppendContext(nil, maxContext))
 		if header == "" || len(header) > 1<<10 || whole != "" && len(whole) <= 1<<10 && header != whole {
 			t.Fatalf("unexpected context after %d replicas: %q", replicas, header)
 		}

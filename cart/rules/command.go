@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"cartd/crdt"
-	"cartd/internal/base/wire"
 )
 
 // Command is one requested edit of a cart. It becomes at most one event.
@@ -204,15 +203,7 @@ func (c RemoveCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 }
 
 func (c Update) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	hasTaxID := setsTaxID(c.ShippingAddress) || setsTaxID(c.BillingAddress)
-	if hasTaxID && e.Wire != nil && e.Wire() < wire.Orders {
-		return nil, ErrSellingPending // an older node would leave the tax ID out of a checkout and an export
-	}
-	if c.setsDelivery() {
-		if err := e.requireSelling(); err != nil {
-			return nil, err
-		}
-	} else if !e.needsEvent(c.Note != nil || c.Email != nil || !c.Metadata.Empty()) {
+	if !e.needsEvent(c.setsDelivery() || c.Note != nil || c.Email != nil || !c.Metadata.Empty()) {
 		return nil, nil
 	}
 	d := e.event.Touch(e.state)

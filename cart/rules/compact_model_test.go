@@ -75,7 +75,7 @@ type lifeModel struct {
 }
 
 func (m *lifeModel) editor(region int) Editor {
-	c := regular{t: m.t, now: m.now, replica: m.replicas[region], state: m.regions[region].state, wire: WireSelling, caughtUp: !m.partitioned}
+	c := regular{t: m.t, now: m.now, replica: m.replicas[region], state: m.regions[region].state, caughtUp: !m.partitioned}
 	by := c.editor()
 	m.replicas[region] = by.Replica
 	return by
@@ -125,7 +125,7 @@ func (m *lifeModel) logIn(region int, g *modelGuest) {
 
 // clearFromOldDevice clears the cart under the context of an earlier version.
 func (m *lifeModel) clearFromOldDevice(region int, device version) error {
-	seen, err := ParseContext(ID{1}, string(viewOf(device.state).AppendDatedContext(nil, DefaultContextSize)))
+	seen, err := ParseContext(ID{1}, string(viewOf(device.state).AppendContext(nil, DefaultContextSize)))
 	v := m.regions[region]
 	switch {
 	case err != nil:

@@ -93,7 +93,6 @@ func TestCompactionWaits(t *testing.T) {
 	c.now.advance(day)
 	for name, change := range map[string]func(*regular){
 		"a region is behind":  func(c *regular) { c.caughtUp = false },
-		"a node is old":       func(c *regular) { c.wire = WireCustomers },
 		"the cart is dormant": func(c *regular) { c.now = &clock{now: c.now.now.Add(CustomerTimeToLive)} },
 		"the cart is merged":  func(c *regular) { c.amend(c.editor().MarkMerged(c.state, NewID())) },
 	} {
@@ -115,7 +114,7 @@ func TestCheckoutAcrossACompaction(t *testing.T) {
 	c := newRegular(t)
 	c.logIn(c.guest(addPart("A")))
 	before := c.visitUntilCompacted()
-	seen, err := ParseContext(ID{1}, string(viewOf(before).AppendDatedContext(nil, DefaultContextSize)))
+	seen, err := ParseContext(ID{1}, string(viewOf(before).AppendContext(nil, DefaultContextSize)))
 	if err != nil || !seen.SeenBy(c.state) {
 		t.Fatalf("the cart has not caught up with its own context: %v", err)
 	}

@@ -42,41 +42,28 @@ const (
 	// MaxContextShown is the largest context sent to clients. It leaves space for other headers within the 4 KiB of
 	// response headers that nginx accepts by default.
 	MaxContextShown = 3 << 10
-	// maxContext is the largest context that version 0.1.0 issued, enough for about 1,600 writing replicas.
+	// maxContext is the largest context that a client may have stored from release 0.1.0, enough for about 1,600 writing replicas.
 	maxContext = 24 << 10
 )
 
 var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is malformed or belongs to another cart; send the value from a response for this cart unchanged"}
 
-// AppendShortContext appends the text form of the context of a client that was shown v. If the text with the full
-// version vector would exceed size bytes and byCheckpoints is true, the context names the cart's checkpoints (stored
-// parts of the vector) instead, and may still exceed size. It appends nothing if the result would exceed
-// [MaxContextShown], because a proxy would reject the response. The client then continues without a context.
-func (v *View) AppendShortContext(b []byte, size int, byCheckpoints bool) []byte {
-	return v.appendShortContext(b, size, byCheckpoints, 0)
-}
-
-// AppendDatedContext is like [View.AppendShortContext] with checkpoints, for a customer cart. The context also says when
-// the cart expires, for [Context.Expired]. Nodes older than [WireSelling] reject it.
-func (v *View) AppendDatedContext(b []byte, size int) []byte {
-	return v.appendShortContext(b, size, true, dayOf(v.ExpiresAt())+1)
-}
-
-func (v *View) appendShortContext(b []byte, size int, byCheckpoints bool, expires uint32) []byte {
-	m := summary{vv: v.state.VV}
-	if byCheckpoints {
-		if whole := v.appendContext(b, m, expires, size); len(whole) > len(b) {
-			return whole
-		}
-		m = summarize(v.state)
+// AppendContext appends the text form of the context of a client that was shown v. If the text with the full version
+// vector would exceed size bytes, the context names the cart's checkpoints (stored parts of the vector) instead, and may
+// still exceed size. If that form would exceed [MaxContextShown], AppendContext appends nothing, because a proxy would
+// reject the response. The client then continues without a context.
+//
+// The context of a customer cart also says when the cart expires, for [Context.Expired], because its id is used again.
+func (v *View) AppendContext(b []byte, size int) []byte {
+	var expires uint32
+	if _, ok := CustomerOf(v.state); ok && len(v.state.VV) > 0 {
+		expires = dayOf(v.ExpiresAt()) + 1
 	}
-	return v.appendContext(b, m, expires, MaxContextShown)
-}
 
-// AppendContext is like [View.AppendShortContext], but always encodes the full version vector, which every release can
-// parse. It appends nothing if the result would exceed 24 KiB.
-func (v *View) AppendContext(b []byte) []byte {
-	return v.appendContext(b, summary{vv: v.state.VV}, 0, maxContext)
+	if whole := v.appendContext(b, summary{vv: v.state.VV}, expires, size); len(whole) > len(b) {
+		return whole
+	}
+	return v.appendContext(b, summarize(v.state), expires, MaxContextShown)
 }
 
 // appendContext appends the text form of a context with the vector m, or nothing if that would exceed maxBytes.

@@ -52,7 +52,7 @@ func TestMalformedContexts(t *testing.T) {
 	c := create(t, shop{}, addN("A", 1))
 	var v View
 	v.Read(c.id, c.read(), DefaultLimits)
-	text := string(v.AppendContext(nil))
+	text := string(v.AppendContext(nil, maxContext))
 	dot := func(b []byte, replica uint64, seq ...byte) []byte {
 		return append(binary.LittleEndian.AppendUint64(b, replica), seq...)
 	}
@@ -111,9 +111,9 @@ func FuzzParseContext(f *testing.F) {
 	s = b.addOnes(s, 300)
 	var v View
 	v.Read(id, s, DefaultLimits)
-	text := string(v.AppendContext(nil))
+	text := string(v.AppendContext(nil, maxContext))
 	f.Add(text)
-	f.Add(string(v.AppendDatedContext(nil, DefaultContextSize)))
+	f.Add(string(v.appendContext(nil, summary{vv: s.VV}, dayOf(v.ExpiresAt()), maxContext)))
 	f.Add("AwMDAwMDA0FBQQ0KQUFBQUkQQUFBQUFBQUFFS3dDAAAAAAAAAAAAuPuXeQ") // dated, with checkpoints
 	f.Add(text[:len(text)-1])
 	f.Add(encodeContext(id, []byte{1, 0}))
@@ -219,7 +219,7 @@ func TestContextOfManyReplicas(t *testing.T) {
 	}
 	var v View
 	v.Read(ID{}, s, DefaultLimits)
-	x, err := ParseContext(ID{}, string(v.AppendContext(nil)))
+	x, err := ParseContext(ID{}, string(v.AppendContext(nil, maxContext)))
 	if err != nil || !slices.Equal(x.vv, s.VV) {
 		t.Fatal(err)
 	}
@@ -237,7 +237,7 @@ func TestLargeContexts(t *testing.T) {
 		}
 		id := NewID()
 		v.Read(id, &many, DefaultLimits)
-		text := string(v.AppendContext(nil))
+		text := string(v.AppendContext(nil, maxContext))
 		if text == "" {
 			if replicas < 1500 {
 				t.Errorf("got no context for %d replicas", replicas)

@@ -47,9 +47,6 @@ func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 		}
 		flag := ""
 		if c.Adjustable {
-			if err := e.requireSelling(); err != nil {
-				return err
-			}
 			flag = adjustableMark
 		}
 		e.writePrice(d, key, c.UnitPrice.Amount)

@@ -18,8 +18,7 @@ type Editor struct {
 	Clock func() time.Time // source of event timestamps
 	Now   Moment           // the time used for expiry decisions
 
-	ContextSize int           // target size of a context in bytes; 0 disables checkpoints
-	Wire        func() uint64 // highest wire version that all nodes support; nil means the latest
+	ContextSize int // target size of a context in bytes; 0 disables checkpoints
 
 	// CaughtUp reports whether this node has the writes of all regions, apart from the most recent ones. A customer
 	// cart drops its history only then. If CaughtUp is nil, it never does.

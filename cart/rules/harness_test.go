@@ -18,7 +18,6 @@ type shop struct {
 	Limits    Limits
 	Catalogue func() *Catalogue
 	Now       func() time.Time
-	Wire      func() uint64
 }
 
 // client edits one cart and holds its state.
@@ -50,7 +49,7 @@ func create(t testing.TB, s shop, commands ...Command) *client {
 }
 
 func (c *client) editor() Editor {
-	e := Editor{Replica: c.replica, Limits: cmp.Or(c.shop.Limits, DefaultLimits), Clock: time.Now, Wire: c.shop.Wire, ContextSize: DefaultContextSize}
+	e := Editor{Replica: c.replica, Limits: cmp.Or(c.shop.Limits, DefaultLimits), Clock: time.Now, ContextSize: DefaultContextSize}
 	if c.shop.Now != nil {
 		e.Clock = c.shop.Now
 	}
@@ -214,7 +213,7 @@ func (c *client) contextOf(s *State) *Context {
 	c.t.Helper()
 	var v View
 	v.Read(c.id, s, DefaultLimits)
-	x, err := ParseContext(c.id, string(v.AppendContext(nil)))
+	x, err := ParseContext(c.id, string(v.AppendContext(nil, maxContext)))
 	if err != nil {
 		c.t.Fatalf("ParseContext: %v", err)
 	}

@@ -29,9 +29,9 @@ const (
 	prunePause = 10 * time.Minute
 )
 
-// mayDropHistory reports whether all nodes can read a cart that has dropped history, and this one has their writes.
+// mayDropHistory reports whether this node has the writes of all regions.
 func (by Editor) mayDropHistory() bool {
-	return by.CaughtUp != nil && by.requireSelling() == nil && by.CaughtUp()
+	return by.CaughtUp != nil && by.CaughtUp()
 }
 
 // dropLines makes the event's delta d drop the removed lines of the customer cart s that are due. If the cart has used

@@ -18,20 +18,19 @@ type regular struct {
 	now      *clock
 	replica  crdt.ReplicaID
 	state    *State
-	wire     uint64
 	caughtUp bool
 	sent     int // bytes of all deltas so far
 }
 
 func newRegular(t *testing.T) *regular {
 	now := newClock()
-	return &regular{t: t, now: now, replica: newReplicaID(), state: Blank("ann", "EUR", now.now), wire: WireSelling, caughtUp: true}
+	return &regular{t: t, now: now, replica: newReplicaID(), state: Blank("ann", "EUR", now.now), caughtUp: true}
 }
 
 func (c *regular) editor() Editor {
 	by := Editor{
 		Replica: c.replica, Limits: DefaultLimits, Clock: c.now.Now, Now: Moment{Time: c.now.now}, ContextSize: DefaultContextSize,
-		Wire: func() uint64 { return c.wire }, CaughtUp: func() bool { return c.caughtUp },
+		CaughtUp: func() bool { return c.caughtUp },
 	}
 	if by.NeedsNewReplica(c.state) {
 		c.replica = newReplicaID()
@@ -121,11 +120,7 @@ func TestRemovedLinesAreDropped(t *testing.T) {
 	c.do(Touch{})
 	c.want("A=1@400", 101)
 	c.now.advance(pruneEvery + time.Hour)
-	c.wire = WireCustomers
-	c.do(Touch{})
-	c.want("A=1@400", 101)
-	c.now.advance(time.Hour)
-	c.wire, c.caughtUp = WireSelling, false
+	c.caughtUp = false
 	c.do(Touch{})
 	c.want("A=1@400", 101)
 	c.caughtUp = true
@@ -192,11 +187,11 @@ func TestFullCartRecovers(t *testing.T) {
 				l.First = c.state.Lifetime.Updated
 				d.Lines, text = append(d.Lines, l), text+len(l.Key)
 			}
-			c.state, c.wire = applyDelta(c.state, d), WireCustomers
+			c.state, c.caughtUp = applyDelta(c.state, d), false
 			if _, err := c.editor().Apply(t.Context(), c.state, Request{Steps: stepsOf([]Command{addPart("A")})}); err == nil {
 				t.Fatal("the cart is not full")
 			}
-			c.wire = WireSelling
+			c.caughtUp = true
 			c.do(addPart("A"))
 			c.want("A=1@400", 0)
 		})

@@ -246,7 +246,7 @@ func TestContextStaysShortOverManyLogins(t *testing.T) {
 	customer.want("A=200")
 	var v View
 	v.Read(customer.id, customer.state, DefaultLimits)
-	if n := len(v.AppendShortContext(nil, DefaultContextSize, true)); n == 0 || n > DefaultContextSize {
+	if n := len(v.AppendContext(nil, DefaultContextSize)); n == 0 || n > DefaultContextSize {
 		t.Errorf("got a context of %d bytes, want 1 to DefaultContextSize", n)
 	}
 }

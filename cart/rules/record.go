@@ -172,16 +172,13 @@ func (e *edit) checkRecords(q *Request) error {
 	if n <= 2*maxStepIDs && onlyRemoves(q.Steps) { // the records of canceled entries can expire, which frees quota
 		return nil
 	}
-	separateStepQuota := e.Wire == nil || e.Wire() >= WireRules
-	had, has := countRecords(e.from, separateStepQuota), countRecords(e.state, separateStepQuota)
+	had, has := countRecords(e.from), countRecords(e.state)
 	for kind, limit := range [recordKinds]int{kindClientKey: maxRecords, kindGeneratedKey: maxRecords, kindStep: maxStepIDs} {
 		if has[kind] <= max(limit, had[kind]) {
 			continue
 		}
 		what := "idempotency keys"
-		if !separateStepQuota {
-			what = "idempotency keys and operation ids"
-		} else if recordKind(kind) == kindStep {
+		if recordKind(kind) == kindStep {
 			what = "operation ids"
 		}
 		return &Error{
@@ -192,14 +189,11 @@ func (e *edit) checkRecords(q *Request) error {
 	return nil
 }
 
-func countRecords(s *State, separateStepQuota bool) (n [recordKinds]int) {
+func countRecords(s *State) (n [recordKinds]int) {
 	for _, o := range s.Operations {
 		n[kindOf(o)]++
 	}
 	n[kindStep], n[kindTwin] = n[kindStep]+n[kindTwin], 0
-	if !separateStepQuota {
-		n[kindClientKey], n[kindStep] = n[kindClientKey]+n[kindStep], 0
-	}
 	return n
 }
 

@@ -257,24 +257,17 @@ func TestRequestKeyBesideStepKeys(t *testing.T) {
 	c.want("A=1 B=1 D=1")
 }
 
-// While a node of 0.1.0 is present, keys and step ids share one quota. When it is full, commands without a
-// key still work, and commands with a key work again once records have expired.
+// When the quota of keys is full, commands without a key still work, and commands with a key work again once records have
+// expired.
 func TestRecordLimit(t *testing.T) {
 	for _, unkeyedFirst := range []bool{false, true} {
 		clock := newClock()
-		s := shop{Now: clock.Now, Wire: func() uint64 { return 1 }}
-		c := create(t, s, addN("A", 1))
-		for i := range maxRecords / MaxOperations {
-			steps := make([]Step, MaxOperations)
-			for k := range steps {
-				steps[k] = Step{Command: remove("X"), Key: fmt.Sprint(i, "-", k)}
-			}
-			c.request(Request{Steps: steps})
-		}
+		c := clientWithRecords(t, clock, func(s *State) *State { return withRecords(t, s, 1, maxRecords-1, clock.Now(), kindClientKey) })
+		c.keyed("last", addN("B", 1))
 		_, err := c.try(Request{Key: "one more", Steps: stepsOf([]Command{addN("A", 1)})})
 		wantReason(t, err, TooManyOperations)
 		c.do(addN("A", 1))
-		if r := c.request(Request{Steps: []Step{{Command: remove("X"), Key: "0-0"}}}); !r.Replayed {
+		if r := c.request(Request{Key: "last", Steps: stepsOf([]Command{addN("B", 1)})}); !r.Replayed {
 			t.Error("a recorded key was not replayed")
 		}
 		clock.advance(RetryWindow + time.Hour)
@@ -284,7 +277,7 @@ func TestRecordLimit(t *testing.T) {
 			c.keyed("first", addN("A", 1))
 		}
 		c.keyed("one more", addN("A", 1))
-		c.want("A=4")
+		c.want("A=4 B=1")
 	}
 }
 

@@ -55,7 +55,7 @@ func checkChange(t *rapid.T, tally *Tally, before, after *State, limits Limits) 
 	var was, want, got View
 	was.Read(ID{}, before, limits)
 	want.Read(ID{}, after, limits)
-	seen, _ := ParseContext(ID{}, string(was.AppendContext(nil)))
+	seen, _ := ParseContext(ID{}, string(was.AppendContext(nil, maxContext)))
 	if !tally.Shows(seen, before) || tally.Shows(seen, after) != slices.Equal(before.VV, after.VV) {
 		t.Fatalf("Shows is wrong for the context of %v at its own state or at %v", before.VV, after.VV)
 	}

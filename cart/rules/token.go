@@ -30,9 +30,6 @@ func extraTokenRegister(hash []byte) string { return prefixToken + hex.EncodeToS
 // repricing, the event neither extends the cart's life nor resets its abandonment timer, so a reminder does not cause
 // the next one.
 func (by Editor) IssueToken(s *State, t Token) (*crdt.Delta, time.Time, error) {
-	if err := by.requireSelling(); err != nil {
-		return nil, time.Time{}, err
-	}
 	if KindOf(s) != GuestCart {
 		return nil, time.Time{}, invalid("", "only a guest's cart has tokens; a customer logs in instead")
 	}

@@ -129,7 +129,7 @@ func newTwin(w *twin) *twin {
 
 func (w *twin) editor(at twinCart) Editor {
 	mayCompact := w.compacts && !w.partitioned
-	c := regular{t: w.t, now: w.now, replica: w.replicas[at], state: w.states[at], wire: WireSelling, caughtUp: mayCompact}
+	c := regular{t: w.t, now: w.now, replica: w.replicas[at], state: w.states[at], caughtUp: mayCompact}
 	by := c.editor()
 	by.Trusted = true
 	w.replicas[at] = by.Replica
@@ -254,7 +254,7 @@ func (w *twin) oldContext(at twinCart) *Context {
 	if w.IntN(3) != 0 || !w.states[at].VV.Descends(device.VV) {
 		return nil
 	}
-	seen, err := ParseContext(ID{1}, string(viewOf(device).AppendDatedContext(nil, DefaultContextSize)))
+	seen, err := ParseContext(ID{1}, string(viewOf(device).AppendContext(nil, DefaultContextSize)))
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -411,7 +411,7 @@ func (n *node) contextOf(s *trackedCart, state *crdt.State) string {
 	var v rules.View
 	v.Read(s.id, state, rules.DefaultLimits)
 	text := string(n.service.AppendContext(nil, &v))
-	if rules.NamesCheckpoints(text) {
+	if whole := v.AppendContext(nil, rules.MaxContextShown); len(text) < len(whole) {
 		n.world.count["contexts by checkpoints"]++
 	}
 	return text

@@ -92,7 +92,7 @@ func ageCart(t testing.TB, url string) (path, held string) {
 		if restarts == heldSince {
 			var v rules.View
 			v.Read(q.Cart, result.State, rules.DefaultLimits)
-			held = string(v.AppendContext(nil))
+			held = string(v.AppendContext(nil, 8<<10))
 		}
 	}
 	if n := len(result.State.VV); n <= oldCartRestarts {

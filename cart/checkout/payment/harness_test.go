@@ -152,7 +152,7 @@ func (w *world) addTo(b basket) {
 func (w *world) open(at *checkout.Service, b basket) (order, error) {
 	var view rules.View
 	view.Read(b.id, must(w.carts.Read(w.t.Context(), b.id, backEnd, nil)), w.carts.Limits())
-	seen := must(rules.ParseContext(b.id, string(view.AppendContext(nil))))
+	seen := must(rules.ParseContext(b.id, string(view.AppendContext(nil, rules.DefaultContextSize))))
 	opened, err := at.Open(w.t.Context(), checkout.OpenRequest{Cart: b.id, Access: backEnd, Context: seen, Holds: b.holds})
 	if err != nil {
 		return order{}, err

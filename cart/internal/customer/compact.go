@@ -14,7 +14,7 @@ import (
 func (m *Manager) compact(r repair) {
 	// Loading the cart would queue it again, and so repeat a failure without end.
 	defer m.repairs.release(r.key())
-	if !m.o.AllKnow(rules.WireSelling) || !m.o.Carts.CaughtUp() {
+	if !m.o.KnowsCluster() || !m.o.Carts.CaughtUp() {
 		return
 	}
 	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), m.o.Timeout)

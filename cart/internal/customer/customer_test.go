@@ -141,8 +141,8 @@ func newShop(t *testing.T) shop {
 	return shop{New(Options{
 		Carts: carts, Store: carts, Lister: carts, SharedStore: true,
 		Clock: clock.New(nil, nil, nil), Tasks: tasks, Logger: slog.New(slog.DiscardHandler), Timeout: time.Second,
-		AllKnow: func(uint64) bool { return true },
-		Key:     func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
+		KnowsCluster: func() bool { return true },
+		Key:          func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	}), t, carts}
 }
 
@@ -236,13 +236,8 @@ func TestReviewFindsLateWritesAndErasedTargets(t *testing.T) {
 }
 
 func TestRetriedErasureUsesOneGeneration(t *testing.T) {
-	testRetriedErasure(t, rules.WireCustomers, len(rules.Currencies()))
-	testRetriedErasure(t, rules.WireSelling, 2) // the cart and the marker
-}
-
-func testRetriedErasure(t *testing.T, wire uint64, tombstones int) {
+	const tombstones = 2 // the cart and the marker
 	s := newShop(t)
-	s.o.AllKnow = func(needed uint64) bool { return needed <= wire }
 	guest := s.newGuest(1)
 	first := s.logIn(guest)
 	for range 2 {
@@ -268,12 +263,14 @@ func TestSweep(t *testing.T) {
 		age            time.Duration
 		rank           int
 		behind, waited bool
+		joining        bool
 		want           int
 	}{
 		"not due":                 {age: due - time.Hour},
 		"due":                     {age: due + time.Hour, want: 1},
 		"another node is first":   {age: due + time.Hour, rank: 1},
 		"not caught up":           {age: due + time.Hour, behind: true},
+		"the cluster is unknown":  {age: due + time.Hour, joining: true},
 		"suspiciously overdue":    {age: due + 2*day},
 		"overdue, after the wait": {age: due + 2*day, waited: true, want: 1},
 	} {
@@ -282,6 +279,7 @@ func TestSweep(t *testing.T) {
 			id := s.logIn(s.newGuest(1))
 			synctest.Sleep(test.age)
 			s.carts.rank, s.carts.behind = test.rank, test.behind
+			s.o.KnowsCluster = func() bool { return !test.joining }
 			got, err := s.Sweep(t.Context(), time.Now(), 0, clock.Safeguard{
 				Delay: day,
 				Await: func(gap time.Duration, _ func()) (time.Duration, bool) { return gap, test.waited },

@@ -109,8 +109,7 @@ func (m *Manager) mayHaveReturned(
 }
 
 // eraseGeneration erases one generation of a customer's carts, and returns an outcome for each currency. A partitioned
-// region may have a cart in any of them, so it leaves a marker or, if some nodes would ignore that, a tombstone in
-// every currency.
+// region may have a cart in any of them, so it writes a marker, and erases the carts that exist.
 func (m *Manager) eraseGeneration(
 	ctx context.Context, key *rules.CustomerKey, customer string, generation int, want store.Durability,
 ) ([]erasure, error) {
@@ -118,24 +117,8 @@ func (m *Manager) eraseGeneration(
 	if want.Regions() != 0 { // each erasure waits for a round trip between regions
 		limit = len(ids)
 	}
-	if !m.o.AllKnow(rules.WireSelling) {
-		marked, err := m.isMarked(ctx, key, customer, generation)
-		if err != nil {
-			return nil, err
-		}
-		return sched.Map(m.scheduler(), limit, ids, func(id rules.ID) (erasure, error) {
-			e, err := m.eraseCart(ctx, id, want, nil)
-			e.repeated = e.repeated || marked
-			return e, err
-		})
-	}
-	return m.eraseWithMarker(ctx, customer, key.MarkerID(customer, generation), ids, limit, want)
-}
+	markerID := key.MarkerID(customer, generation)
 
-// eraseWithMarker writes a marker, and erases those of the carts that exist, up to limit at a time.
-func (m *Manager) eraseWithMarker(
-	ctx context.Context, customer string, markerID rules.ID, ids []rules.ID, limit int, want store.Durability,
-) ([]erasure, error) {
 	// Once the marker exists, any node may erase a cart as a stray. Its guest carts must still become as durable as wanted.
 	before := make(map[rules.ID]*crdt.State)
 	if want != store.Default {

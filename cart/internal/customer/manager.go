@@ -76,8 +76,9 @@ type Options struct {
 	Logger       *slog.Logger
 	// Timeout limits the repair of one merged cart.
 	Timeout time.Duration
-	// AllKnow reports whether every node of every region supports a wire version.
-	AllKnow func(wire uint64) bool
+	// KnowsCluster reports whether this node has heard from the other nodes and regions, and all of them can replicate with
+	// it. Until then, a customer's carts and erasures may be in a place that it does not know.
+	KnowsCluster func() bool
 	// Upgraded reports whether all nodes are believed to add to the review queues. It is required with Queues.
 	Upgraded func() bool
 	// Key returns the key for deriving cart ids. If it is nil, there are only guests.
@@ -114,7 +115,7 @@ var (
 	}
 	errUpgradePending = &rules.Error{
 		Reason: rules.UpgradePending,
-		Detail: "some nodes do not support customers yet; nothing was changed, so retry after the upgrade",
+		Detail: "this node has not heard from all nodes and regions yet, or some of them must be upgraded; nothing was changed, so retry later",
 	}
 )
 
@@ -138,12 +139,12 @@ func (m *Manager) Key() (*rules.CustomerKey, error) {
 	}
 }
 
-// KeyFor is like Key, but also checks that the customer id is valid and that all nodes support customers.
+// KeyFor is like Key, but also checks that the customer id is valid and that this node knows its cluster.
 func (m *Manager) KeyFor(customer string) (*rules.CustomerKey, error) {
 	if err := rules.CheckCustomer(customer); err != nil {
 		return nil, err
 	}
-	if !m.o.AllKnow(rules.WireCustomers) {
+	if !m.o.KnowsCluster() {
 		return nil, errUpgradePending
 	}
 	return m.Key()

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 func (s shop) erase() {
@@ -17,13 +18,24 @@ func (s shop) erase() {
 	}
 }
 
+// eraseWithoutMarker leaves what release 0.2.0 stored for an erasure: a tombstone in every currency.
+func (s shop) eraseWithoutMarker(generation int) {
+	for _, id := range cartIDs(new(rules.CustomerKey), "ann", generation) {
+		s.carts.put(id, &crdt.State{Erased: true})
+	}
+}
+
 func TestErasuresOfBothFormsStayInForce(t *testing.T) {
 	s, key := newShop(t), new(rules.CustomerKey)
-	for generation, wire := range []uint64{rules.WireSelling, rules.WireCustomers, rules.WireSelling, rules.WireSelling} {
-		s.o.AllKnow = func(needed uint64) bool { return needed <= wire }
+	for generation, withMarker := range []bool{true, false, true, true} {
 		s.logIn(s.newGuest(1))
-		s.erase()
-		s.erase()
+		if withMarker {
+			s.erase()
+			s.erase()
+		} else {
+			s.eraseWithoutMarker(generation)
+		}
+
 		for _, currency := range []string{"EUR", "JPY"} {
 			want := key.CartID("ann", currency, generation+1)
 			if id, err := s.CartID(t.Context(), "ann", currency); err != nil || id != want {
@@ -45,6 +57,17 @@ func TestErasureOfAnUnknownCustomerWritesOneRow(t *testing.T) {
 	s.erase()
 	if n := len(s.carts.states); n != 1 {
 		t.Errorf("got %d rows, want 1", n)
+	}
+}
+
+func TestErasureAfterOneWithoutMarker(t *testing.T) {
+	s := newShop(t)
+	s.eraseWithoutMarker(0)
+	returned := s.logIn(s.newGuest(1))
+
+	s.erase()
+	if !s.carts.get(returned).Erased {
+		t.Error("the cart of the returning customer was not erased")
 	}
 }
 

@@ -143,8 +143,6 @@ func (m *Manager) MergeSources(ctx context.Context, from, into string) (sources 
 	switch {
 	case err != nil:
 		return nil, err
-	case !m.o.AllKnow(rules.WireSelling):
-		return nil, rules.ErrSellingPending
 	case from == into:
 		return nil, &rules.Error{
 			Reason:  rules.Invalid,

@@ -19,7 +19,7 @@ const sweepPageSize = 200
 // as the current time, where gap is the time during which no process watched the clock. It stops early unless this node
 // is caught up with all regions, because a write that it has not seen would extend a cart's life.
 func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, guard clock.Safeguard) (swept int, err error) {
-	if m.o.Lister == nil || !m.o.AllKnow(rules.WireCustomers) {
+	if m.o.Lister == nil || !m.o.KnowsCluster() {
 		return 0, nil
 	}
 	now = now.Add(-rules.TimeToSweep)

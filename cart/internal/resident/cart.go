@@ -22,9 +22,8 @@ type Cart struct {
 	mu sync.Mutex // guards all fields except id, table and versionShift
 
 	phase     phase
-	format    ContextFormat // of the context in rendering
-	used      int64         // the tick of the last use
-	rendering Rendering     // cached for the durable state, or nil
+	used      int64     // the tick of the last use
+	rendering Rendering // cached for the durable state, or nil
 
 	sequence
 	saving

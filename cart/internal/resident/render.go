@@ -13,9 +13,6 @@ type Rendering interface {
 	Size() int // bytes of memory
 }
 
-// ContextFormat identifies the options with which a rendering has encoded the cart's context.
-type ContextFormat struct{ Checkpoints, Dated bool }
-
 // RenderFunc makes the rendering of a state.
 type RenderFunc = func(rules.ID, *crdt.State) Rendering
 
@@ -27,27 +24,27 @@ type display struct {
 }
 
 // UnlockAndRender is like Unlock followed by [Table.Render], but takes no further lock if the rendering is cached.
-func (r *Cart) UnlockAndRender(state *crdt.State, format ContextFormat, render RenderFunc) Rendering {
-	cached := r.renderingOfLocked(state, format)
+func (r *Cart) UnlockAndRender(state *crdt.State, render RenderFunc) Rendering {
+	cached := r.renderingOfLocked(state)
 	r.mu.Unlock()
 	if cached != nil {
 		return cached
 	}
-	return r.render(state, format, render)
+	return r.render(state, render)
 }
 
 // Render returns a rendering of state. If the cart is in memory and state is its durable state, the rendering is cached, and
-// render is called only if there is none in that format. It does not load the cart.
-func (t *Table) Render(id rules.ID, state *crdt.State, format ContextFormat, render RenderFunc) Rendering {
+// render is called only if there is none. It does not load the cart.
+func (t *Table) Render(id rules.ID, state *crdt.State, render RenderFunc) Rendering {
 	if r := t.shard(id).get(id); r != nil {
-		return r.render(state, format, render)
+		return r.render(state, render)
 	}
 	return render(id, state)
 }
 
 // renderingOfLocked returns the cached rendering of state, or nil.
-func (r *Cart) renderingOfLocked(state *crdt.State, format ContextFormat) Rendering {
-	if state != r.durable || r.format != format {
+func (r *Cart) renderingOfLocked(state *crdt.State) Rendering {
+	if state != r.durable {
 		return nil
 	}
 	return r.rendering
@@ -55,11 +52,11 @@ func (r *Cart) renderingOfLocked(state *crdt.State, format ContextFormat) Render
 
 // render returns the rendering of state, and caches it if state is the durable one. Concurrent callers wait for the
 // first instead of rendering it again. A node that is full during an outage caches nothing, because it could not evict it.
-func (r *Cart) render(state *crdt.State, format ContextFormat, render RenderFunc) Rendering {
+func (r *Cart) render(state *crdt.State, render RenderFunc) Rendering {
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
 	r.mu.Lock()
-	rendering := r.renderingOfLocked(state, format)
+	rendering := r.renderingOfLocked(state)
 	r.mu.Unlock()
 	if rendering != nil {
 		return rendering
@@ -68,7 +65,7 @@ func (r *Cart) render(state *crdt.State, format ContextFormat, render RenderFunc
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.durable == state && r.phase != evicted && !r.table.fullDuringOutage() {
-		r.rendering, r.format = rendering, format
+		r.rendering = rendering
 		r.table.memory.resizeLocked(r)
 	}
 	return rendering
