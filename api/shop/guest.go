@@ -2,6 +2,7 @@ package shop
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
 	"cartd/api/client"
@@ -65,6 +66,9 @@ func (s *Shopper) readGuest(ctx context.Context, g guest) (*ownCart, error) {
 
 // createGuest creates the cart of a guest who has none. origin is the key of the command that needs it.
 func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, error) {
+	if err := s.cookies.template.Valid(); err != nil { // net/http would drop the cookie or its attribute without an error
+		return nil, fmt.Errorf("shop: cannot give the guest a cart; correct Storefront.Cookie: %w", err)
+	}
 	created, err := s.store.backEnd.ForGuest("").CreateCart(ctx, client.CartCreate{Currency: s.store.currency})
 	if err != nil {
 		return nil, err

@@ -62,6 +62,7 @@ func (s *Shopper) Quote(ctx context.Context, lineItemIDs ...string) (*client.Quo
 		return nil, err
 	}
 	if own == nil {
+		s.shown = formState{Opening: new(opening)}
 		quote := client.Quote{Subtotal: new(s.zero()), Total: new(s.zero())}
 		return &client.QuotedCart{State: client.CartStateActive, Currency: s.store.currency, Subtotal: s.zero(), Quote: quote}, nil
 	}

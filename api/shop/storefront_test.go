@@ -17,7 +17,7 @@ import (
 func TestVisitorHasNoCartBeforeTheFirstCommand(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		b := s.browser()
-		b.page()
+		b.wantRejection(b.page(), opening, client.ProblemCheckoutConflict)
 		if cart := b.wantLines(""); cart.ID != "" || cart.Subtotal.String() != "0.00 EUR" || len(s.requests) > 0 {
 			t.Errorf("got %+v after %d requests", cart, len(s.requests))
 		}
@@ -74,6 +74,10 @@ func TestBadInputIsRejected(t *testing.T) {
 
 		if _, err := shop.NewStorefront(s.backEnd, "euro"); err == nil {
 			t.Error("a storefront accepted the currency euro")
+		}
+		s.store.Cookie.Name = "my cart"
+		if err := s.browser().post("", adding(mug)); err == nil || !strings.Contains(err.Error(), "Storefront.Cookie") {
+			t.Errorf("got error %v for a cookie's name with a space", err)
 		}
 	})
 }
