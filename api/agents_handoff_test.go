@@ -64,14 +64,14 @@ func TestAgentKeyOpensOnlyLines(t *testing.T) {
 }
 
 // echoingCatalog is a catalog endpoint whose titles repeat the options.
-type echoingCatalog struct{ cart.LiveCatalog }
+type echoingCatalog struct{ uncachedCatalog }
 
-func (echoingCatalog) Cached(_ string, item rules.Item) (rules.Listing, cart.Freshness) {
+func (*echoingCatalog) Cached(_ string, item rules.Item) (rules.Listing, cart.Freshness) {
 	return rules.Listing{ForSale: true, UnitPrice: 1, Title: new(fmt.Sprint("A ", item.SKU, item.Options))}, cart.Fresh
 }
 
 func TestAgentSeesNoOptionsInTitles(t *testing.T) {
-	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.LiveCatalog = echoingCatalog{} })
+	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.LiveCatalog = new(echoingCatalog) })
 	a := m.agent().create("mug=1")
 	m.claim(a).enterDetails()
 	a.get().wantContains(`"title":"A mug[]"`, `"title":"cup"`).wantOmits("private")

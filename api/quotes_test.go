@@ -29,6 +29,8 @@ func (f quoteFunc) Quote(_ context.Context, _ quote.Purpose, v *rules.View) (quo
 	return f(v)
 }
 
+func (f quoteFunc) Sample(_ context.Context, v *rules.View) (quote.Response, error) { return f(v) }
+
 // quoteWith gives m a quote endpoint.
 func (m *fullShop) quoteWith(f quoteFunc) {
 	m.shop = m.with(func(o *Options) {
@@ -37,13 +39,13 @@ func (m *fullShop) quoteWith(f quoteFunc) {
 }
 
 // everything is a live catalog that has cached a price of 100 for every item.
-type everything struct{ cart.LiveCatalog }
+type everything struct{ uncachedCatalog }
 
-func (everything) Cached(string, rules.Item) (rules.Listing, cart.Freshness) {
+func (*everything) Cached(string, rules.Item) (rules.Listing, cart.Freshness) {
 	return rules.Listing{ForSale: true, UnitPrice: 100}, cart.Fresh
 }
 
-func withLiveCatalog(_ *Options, o *cart.Options) { o.LiveCatalog = everything{} }
+func withLiveCatalog(_ *Options, o *cart.Options) { o.LiveCatalog = new(everything) }
 
 // springSale takes 10 off the first line and adds 50 for shipping.
 func springSale(v *rules.View) (quote.Response, error) {

@@ -41,6 +41,15 @@ func (c *uncachedCatalog) Fetch(_ context.Context, _ string, items []rules.Item)
 	return listings, nil
 }
 
+func (c *uncachedCatalog) StartLimits(ctx context.Context, currency string, items []rules.Item) func() []cart.LimitResult {
+	results := make([]cart.LimitResult, len(items))
+	listings, _ := c.Fetch(ctx, currency, items) // there are none if it fails
+	for i := range listings {
+		results[i].Listing = &listings[i]
+	}
+	return func() []cart.LimitResult { return results }
+}
+
 // atOwnPrice returns a guest cart with one unit that the back end has priced.
 func (m *fullShop) atOwnPrice(sku, currency string) scene {
 	c := scene{created: m.create(`{"currency":"` + currency + `"}`)}

@@ -25,6 +25,9 @@ type LiveCatalog interface {
 	Fetch(ctx context.Context, currency string, items []rules.Item) ([]rules.Listing, error)
 	// Refresh runs Fetch in the background. It never blocks.
 	Refresh(currency string, items []rules.Item)
+	// StartLimits begins to fetch items for their sales limits. Unlike in Fetch, the items fail independently. The caller must
+	// call wait once. It returns a result for each item.
+	StartLimits(ctx context.Context, currency string, items []rules.Item) (wait func() []LimitResult)
 }
 
 type checkoutKey struct{}

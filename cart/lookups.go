@@ -252,3 +252,9 @@ func (inScope unconsulted) Covers(sku string) bool { return inScope(sku) }
 func (unconsulted) Listing(string, string) (rules.Listing, bool) { return rules.Listing{}, false }
 
 func (unconsulted) Confirmed(string) bool { return false }
+
+func (inScope unconsulted) ForLimits() rules.LiveListings { return inScope }
+
+func (unconsulted) WasLimited(string, string) bool { return false }
+
+func (unconsulted) LimitHidden(string) bool { return false }

@@ -10,16 +10,16 @@ import (
 // in no catalog, and some shops fail a whole request for an unknown SKU. These items are therefore fetched separately.
 type limitLookups struct{ *lookups }
 
-// ForLimits implements an optional interface of [rules.LiveListings].
+// ForLimits implements [rules.LiveListings].
 func (l *lookups) ForLimits() rules.LiveListings { return limitLookups{l} }
 
-// WasLimited implements an optional interface of [rules.LiveListings].
+// WasLimited implements [rules.LiveListings].
 func (l *lookups) WasLimited(currency, key string) bool {
 	listing, _ := l.pricing.live.Cached(currency, rules.ItemOf(key))
 	return listing.Quantities.SalesLimit != nil
 }
 
-// LimitHidden implements an optional interface of [rules.LiveListings].
+// LimitHidden implements [rules.LiveListings].
 func (l *lookups) LimitHidden(key string) bool { return l.items[key].limitHidden }
 
 // Listing implements [rules.LiveListings].
@@ -41,23 +41,12 @@ type LimitResult struct {
 	Hidden bool
 }
 
-// limitCatalog is an optional interface of [LiveCatalog].
-type limitCatalog interface {
-	// StartLimits begins to fetch items that fail independently. The caller must call wait once. It returns a result
-	// for each item.
-	StartLimits(ctx context.Context, currency string, items []rules.Item) (wait func() []LimitResult)
-}
-
 // startLimits begins to fetch items for their sales limits. The returned function waits for the results and records them.
 func (l *lookups) startLimits(ctx context.Context, keys []string) func() {
 	if len(keys) == 0 {
 		return func() {}
 	}
-	catalog, ok := l.pricing.live.(limitCatalog)
-	if !ok {
-		return func() { l.fetchIndependently(ctx, keys) }
-	}
-	wait := catalog.StartLimits(ctx, l.currency, itemsOf(keys))
+	wait := l.pricing.live.StartLimits(ctx, l.currency, itemsOf(keys))
 	return func() {
 		for i, result := range wait() {
 			if result.Listing != nil {
@@ -68,15 +57,5 @@ func (l *lookups) startLimits(ctx context.Context, keys []string) func() {
 			item.limitHidden = result.Hidden
 			l.record(keys[i], item)
 		}
-	}
-}
-
-// fetchIndependently asks for the items together and, if that fails, for each alone.
-func (l *lookups) fetchIndependently(ctx context.Context, keys []string) {
-	if l.fetchTogether(ctx, keys) || len(keys) == 1 {
-		return
-	}
-	for i := 0; i < len(keys) && ctx.Err() == nil; i++ {
-		l.fetchTogether(ctx, keys[i:i+1])
 	}
 }

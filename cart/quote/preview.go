@@ -7,12 +7,6 @@ import (
 	"cartd/cart/rules"
 )
 
-// sampler is an optional interface of a [Shop].
-type sampler interface {
-	// Sample is like Quote for display, but the response keeps its holds.
-	Sample(ctx context.Context, v *rules.View) (Response, error)
-}
-
 // Preview returns the quote that [Service.Quote] would return for the cart id, which was read as state. It leaves outdated
 // prices in the cart, and asks the shop only for display, so it has no side effects. If lines is not nil, it covers only those.
 //
@@ -59,12 +53,11 @@ func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State, 
 func (s *Service) askForHolds(ctx context.Context, v *rules.View) (Response, bool) {
 	ctx, cancel := s.shopContext(ctx)
 	defer cancel()
-	if shop, ok := s.shop.(sampler); ok {
-		if response, err := shop.Sample(ctx, v); err == nil {
-			return response, true
-		}
-		// Only the holds may have been invalid, which is allowed in a response for display.
+	if response, err := s.shop.Sample(ctx, v); err == nil {
+		return response, true
 	}
+
+	// Only the holds may have been invalid, which is allowed in a response for display.
 	response, err := s.shop.Quote(ctx, Display, v)
 	if err != nil {
 		return Response{}, false

@@ -116,6 +116,8 @@ const (
 type Shop interface {
 	// Quote returns a response that passes [Response.Check], or an error. It must not use v after it returns.
 	Quote(ctx context.Context, p Purpose, v *rules.View) (Response, error)
+	// Sample is like Quote for display, but the response keeps its holds.
+	Sample(ctx context.Context, v *rules.View) (Response, error)
 }
 
 // Total returns subtotal plus the adjustments that are not included. ok is false if the sum overflows.

@@ -19,6 +19,13 @@ type LiveListings interface {
 	// Confirmed reports whether the shop returned the item's listing during this request. Only such a listing may
 	// replace a price, so that a stale cache cannot undo a newer one.
 	Confirmed(key string) bool
+
+	// ForLimits returns the listings for lines that need only their sales limit, and may be in no catalog.
+	ForLimits() LiveListings
+	// WasLimited reports whether the last known listing of an item has a sales limit. It causes no lookup.
+	WasLimited(currency, key string) bool
+	// LimitHidden reports whether an outage of the shop has left an item without any listing, so that it may have a limit.
+	LimitHidden(key string) bool
 }
 
 // ItemOf returns the item for the key of a line in a [State].

@@ -83,6 +83,9 @@ type listings map[string]Listing
 func (listings) Covers(string) bool                      { return true }
 func (l listings) Listing(_, key string) (Listing, bool) { return l[key], true }
 func (listings) Confirmed(string) bool                   { return true }
+func (l listings) ForLimits() LiveListings               { return l }
+func (l listings) WasLimited(_, key string) bool         { return l[key].Quantities.SalesLimit != nil }
+func (listings) LimitHidden(string) bool                 { return false }
 
 func TestSaleEndsAnyBackEndPriceWithALiveCatalog(t *testing.T) {
 	c := create(t, shop{Now: ticking()})

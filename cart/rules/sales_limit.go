@@ -38,30 +38,16 @@ func withLowest(limits map[string]int64, sku string, limit int64) map[string]int
 	return limits
 }
 
-// limitListings is an optional interface of [LiveListings].
-type limitListings interface {
-	// ForLimits returns the listings for lines that need only their sales limit, and may be in no catalog.
-	ForLimits() LiveListings
-	// WasLimited reports whether the last known listing of an item has a sales limit. It causes no lookup.
-	WasLimited(currency, key string) bool
-	// LimitHidden reports whether an outage of the shop has left an item without any listing, so that it may have a limit.
-	LimitHidden(key string) bool
-}
-
 // checkLimitOnly records the sales limit of a line whose price does not come from the catalog. For display, it does not
 // ask the shop about a product that is not known to have a limit.
 func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDisplay bool) {
 	hidden := false
 	if c.isLive(key) {
-		live, ok := c.Live.(limitListings)
-		needed := !forDisplay || ok && live.WasLimited(currency, key)
-		if !needed {
+		if forDisplay && !c.Live.WasLimited(currency, key) {
 			return
 		}
-		if ok {
-			c.Live = live.ForLimits()
-			hidden = live.LimitHidden(key)
-		}
+		hidden = c.Live.LimitHidden(key)
+		c.Live = c.Live.ForLimits()
 	}
 	switch p := c.product(currency, key); {
 	case p.source != unanswered:

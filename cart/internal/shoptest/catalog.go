@@ -93,6 +93,19 @@ func (c *Catalog) Fetch(ctx context.Context, _ string, items []rules.Item) ([]ru
 	return listings, nil
 }
 
+// StartLimits implements [cart.LiveCatalog]. It fetches each item alone, and blames a failure on that item.
+func (c *Catalog) StartLimits(ctx context.Context, currency string, items []rules.Item) func() []cart.LimitResult {
+	return func() []cart.LimitResult {
+		results := make([]cart.LimitResult, len(items))
+		for i := range items {
+			if listings, err := c.Fetch(ctx, currency, items[i:i+1]); err == nil {
+				results[i].Listing = &listings[0]
+			}
+		}
+		return results
+	}
+}
+
 // Refresh implements [cart.LiveCatalog]. It only records the call.
 func (c *Catalog) Refresh(_ string, items []rules.Item) { c.record("refresh", items) }
 

@@ -33,6 +33,11 @@ func (s *Shop) Quote(ctx context.Context, p quote.Purpose, v *rules.View) (quote
 	return r, r.Check(v)
 }
 
+// Sample implements [quote.Shop].
+func (s *Shop) Sample(ctx context.Context, v *rules.View) (quote.Response, error) {
+	return s.Quote(ctx, quote.Display, v)
+}
+
 // Calls returns the calls since the last use of Calls, as in "checkout A=1@100; display A=2@100".
 func (s *Shop) Calls() string {
 	s.mu.Lock()
