@@ -14,6 +14,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
+	"cartd/internal/base/lookup"
 )
 
 const (
@@ -39,8 +40,8 @@ type meshRegion struct {
 	db    *regionDatabase
 	nodes []*meshNode // the live ones
 
-	alone      bool // no remote region is configured
-	noVerdicts bool // the nodes reply to a fetch as release 0.5.0 does
+	alone  bool // no remote region is configured
+	silent bool // the nodes do not reply to other regions' requests for carts
 
 	tolerate    int   // 0 means 1
 	memory      int64 // the budget of the nodes that start next; 0 means the default
@@ -103,6 +104,11 @@ func (r *meshRegion) start(nodes int) *meshRegion {
 	return r
 }
 
+// silentCarts never finishes a search for a cart.
+type silentCarts struct{ replication.Carts }
+
+func (silentCarts) Look([16]byte, bool, func(lookup.Reply)) {}
+
 func (r *meshRegion) startNode() *meshNode {
 	r.mesh.started++
 	name := fmt.Sprint(r.name, r.mesh.started)
@@ -113,8 +119,8 @@ func (r *meshRegion) startNode() *meshNode {
 		GossipAddr: name + ":7946", WANAddr: name + ":7948", MinWire: replication.MinWire, MaxWire: replication.MaxWire,
 	}
 	carts := replication.Carts(n)
-	if r.noVerdicts {
-		carts = struct{ replication.Carts }{n}
+	if r.silent {
+		carts = silentCarts{n}
 	}
 	log := replication.LogCarts(n)
 	if r.localStores {

@@ -53,11 +53,11 @@ func TestAbsenceInARegionThatIsBehindAwaitsTheOthers(t *testing.T) {
 	})
 }
 
-// startWithSilentRegion returns a region whose only neighbor runs release 0.5.0 without a database, and so never replies.
+// startWithSilentRegion returns a region whose only neighbor has no database, and never replies.
 func startWithSilentRegion(t *testing.T) (eu *meshRegion) {
 	m := newMesh(t)
 	eu, us := m.region("eu"), m.region("us")
-	us.noVerdicts = true
+	us.silent = true
 	m.connect(eu.start(2), us.start(1))
 	synctest.Sleep(meshSettles)
 	us.db.set(databaseDead)

@@ -60,7 +60,7 @@ func TestOnlyADefiniteAnswerLetsACustomerStart(t *testing.T) {
 		definite    bool
 	}{
 		"healthy":       {definite: true},
-		"no verdict":    {beforeStart: func(us *meshRegion) { us.noVerdicts = true }},
+		"silent":        {beforeStart: func(us *meshRegion) { us.silent = true }},
 		"unreachable":   {fault: func(m *mesh, eu, us *meshRegion) { m.cut(eu, us) }},
 		"dead database": {fault: func(_ *mesh, _, us *meshRegion) { us.db.set(databaseDead) }},
 		"hung database": {fault: func(_ *mesh, _, us *meshRegion) { us.db.set(databaseHung) }},

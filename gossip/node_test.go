@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/lookup"
 	"cartd/internal/base/slots"
 	"cartd/internal/testutil"
 )
@@ -141,6 +142,14 @@ func (w *words) Arrive(_ string, _ bool, id [16]byte, payload []byte) (held, lac
 }
 
 func (w *words) Durable(_ context.Context, id [16]byte) ([]byte, error) { return w.all(id), nil }
+
+func (w *words) Look(id [16]byte, _ bool, reply func(lookup.Reply)) {
+	if payload := w.all(id); payload != nil {
+		reply(lookup.Reply{Verdict: lookup.Found, Payload: payload})
+		return
+	}
+	reply(lookup.Reply{Verdict: lookup.NotFound})
+}
 
 func (w *words) State(_ context.Context, id [16]byte) ([]byte, func(uint64), error) {
 	return w.all(id), func(uint64) {}, nil

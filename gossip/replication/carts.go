@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 
+	"cartd/internal/base/lookup"
 	"cartd/internal/base/slots"
 )
 
@@ -35,6 +36,10 @@ type Carts interface {
 	// durable state in this node's local store, which may be slow. It returns nil if there is no local store or the
 	// cart is known not to be in it.
 	Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool))
+
+	// Look searches this node's memory and store for a cart. For a remote region, it also asks this node's peers. It calls reply
+	// exactly once, from any goroutine, and does its I/O in the background.
+	Look(id [16]byte, forRemoteRegion bool, reply func(lookup.Reply))
 
 	// Keep sets the slots that this node owns, and those in handover, which it must keep until all their owners have
 	// its data. Carts in other slots are dropped once they are saved or safe elsewhere, and are left out of Digests.

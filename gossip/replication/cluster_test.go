@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/internal/base/lookup"
 	"cartd/internal/base/slots"
 )
 
@@ -662,6 +663,18 @@ func (c *eventCarts) State(_ context.Context, id [16]byte) ([]byte, func(uint64)
 func (c *eventCarts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {
 	payload, _, err := c.State(ctx, id)
 	return payload, err
+}
+
+// Look gives no definite answer, like a node with a local store.
+func (c *eventCarts) Look(id [16]byte, _ bool, reply func(lookup.Reply)) {
+	switch payload, err := c.Durable(context.Background(), id); {
+	case err != nil:
+		reply(lookup.Reply{Verdict: lookup.Unavailable})
+	case payload == nil:
+		reply(lookup.Reply{Verdict: lookup.NotFound})
+	default:
+		reply(lookup.Reply{Verdict: lookup.Found, Payload: payload})
+	}
 }
 
 func (c *eventCarts) Lost(peer uint64) { c.lost = append(c.lost, peer) }

@@ -31,18 +31,16 @@ func verdictOf(response *item) lookup.Verdict {
 	return verdict
 }
 
-// serveWithVerdict starts the response to a request that wants a verdict. It returns false if the request does not, or if Carts
-// gives none.
+// serveWithVerdict starts the response to a request that wants a verdict. It returns false if the request does not.
 func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) (served bool) {
-	responder, ok := c.o.Carts.(lookup.Responder)
-	if !ok || request&wantsVerdict == 0 {
+	if request&wantsVerdict == 0 {
 		return false
 	}
 	c.mu.Lock()
 	link, remote := p.generation, p.region != nil
 	wasFilling := c.fillingLocked(slots.Of(id)) // the cart may be filled in after the lookup
 	c.mu.Unlock()
-	responder.Look(id, remote, func(reply lookup.Reply) {
+	c.o.Carts.Look(id, remote, func(reply lookup.Reply) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if p.generation != link {

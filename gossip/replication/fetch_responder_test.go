@@ -7,7 +7,7 @@ import (
 	"cartd/internal/base/lookup"
 )
 
-// scriptedResponder adds [lookup.Responder] to an eventCarts.
+// scriptedResponder is an eventCarts whose Look has a fixed reply.
 type scriptedResponder struct {
 	*eventCarts
 	reply  lookup.Reply
@@ -95,19 +95,6 @@ func TestVerdictOf(t *testing.T) {
 			t.Errorf("n %#x, m %d: got verdict %d, want %d", test.n, test.m, got, test.want)
 		}
 	}
-}
-
-// Like an earlier release, a node without a lookup.Responder returns the request number unchanged.
-func TestEarlierReleaseGivesNoVerdict(t *testing.T) {
-	s := connectedRegions(t, 2, "eu us")
-	a := s.nodes[0]
-	expect(t, "missing in a region", askRegion(t, s, a, cartID(1)), lookup.Result{})
-	expect(t, "missing at a peer", askOwners(s, a, cartID(1)), lookup.Result{})
-
-	a.cross(cartID(2))
-	s.run(time.Second)
-	expect(t, "payloads from a region", len(askRegion(t, s, a, cartID(2)).Payloads), 1)
-	expect(t, "payloads from a peer", len(askOwners(s, a, cartID(2)).Payloads), 1)
 }
 
 // An earlier release compares the whole number of a response with that of its request.

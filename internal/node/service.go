@@ -10,7 +10,6 @@ import (
 	"cartd/cart"
 	"cartd/gossip"
 	"cartd/gossip/replication"
-	"cartd/internal/base/lookup"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 )
@@ -67,7 +66,7 @@ func (n *Node) startService(ctx context.Context) error {
 		}
 		return ctx.Err()
 	}
-	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service, n.service}
+	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service}
 	if err := n.region.Start(ctx); err != nil {
 		if l, ok := errors.AsType[*gossip.ListenError](err); ok {
 			return fmt.Errorf("--%s-listen: %w", l.Port, l.Err)
@@ -101,7 +100,6 @@ func (n *Node) setKeys(keys gossip.Keyring) error {
 type lateCarts struct {
 	replication.Carts
 	replication.LogCarts
-	lookup.Responder
 }
 
 func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {

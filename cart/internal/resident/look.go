@@ -14,8 +14,8 @@ import (
 // maxLooks limits how many requests of other nodes are answered at once. Further ones would time out anyway.
 const maxLooks = 1024
 
-// Look implements [lookup.Responder]. With a shared store it does not make the cart resident, so that another region's outage does
-// not displace this region's carts.
+// Look answers another node's request for a cart in a task, and calls reply exactly once. With a shared store it does not make the
+// cart resident, so that another region's outage does not displace this region's carts.
 func (t *Table) Look(id [16]byte, forRemoteRegion bool, reply func(lookup.Reply)) {
 	if t.looks.Add(1) > maxLooks || t.Tasks.Stopping() {
 		t.looks.Add(-1)

@@ -27,13 +27,6 @@ type Reply struct {
 	Payload []byte // nil unless the verdict is Found
 }
 
-// Responder answers other nodes' requests for carts.
-type Responder interface {
-	// Look searches this node's memory and store for a cart. For a remote region, it also asks this node's peers. It does not
-	// block, and calls reply exactly once, from any goroutine.
-	Look(id [16]byte, forRemoteRegion bool, reply func(Reply))
-}
-
 // Reach says which peers of the same region are asked for a cart, and where they look.
 type Reach uint8
 
