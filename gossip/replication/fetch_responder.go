@@ -9,7 +9,8 @@ import (
 )
 
 // A request asks for a [lookup.Verdict] with a flag in its number, and the response has the verdict in the bits below that flag.
-// An earlier release returns the number unchanged, which reads as no verdict, so the two need no wire version.
+// A kindLoad and a kindFetch from a remote region always get a verdict, but must have the flag for nodes of 0.11.0. A peer's
+// kindFetch gets its number back, which reads as no verdict.
 const (
 	wantsVerdict = 1 << 62
 	verdictShift = 59
@@ -31,11 +32,9 @@ func verdictOf(response *item) lookup.Verdict {
 	return verdict
 }
 
-// serveWithVerdict starts the response to a request that wants a verdict. It returns false if the request does not.
-func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) (served bool) {
-	if request&wantsVerdict == 0 {
-		return false
-	}
+// serveWithVerdict starts the response to a requester that cannot read this region's database: a process of a remote region,
+// or a peer that has sent kindLoad.
+func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) {
 	c.mu.Lock()
 	link, remote := p.generation, p.region != nil
 	wasFilling := c.fillingLocked(slots.Of(id)) // the cart may be filled in after the lookup
@@ -55,7 +54,6 @@ func (c *Core) serveWithVerdict(p *peer, id [16]byte, request uint64) (served bo
 		}
 		c.sendVerdictLocked(p, id, request, reply)
 	})
-	return true
 }
 
 func (c *Core) sendVerdictLocked(p *peer, id [16]byte, request uint64, reply lookup.Reply) {
@@ -68,22 +66,6 @@ func (c *Core) sendVerdictLocked(p *peer, id [16]byte, request uint64, reply loo
 		return
 	}
 	c.offerLocked(p, entry{encoded: response.encode()}, time.Time{})
-}
-
-// serveRemoteFetch responds to a fetch from a remote region. It loads the cart if necessary, because the requester
-// cannot read this region's database. If the load fails and no verdict can say so, it sends nothing, because an empty response
-// would mean that the cart does not exist.
-func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
-	if c.serveWithVerdict(p, it.id, it.n) {
-		return
-	}
-	payload, err := c.o.Carts.Durable(ctx, it.id)
-	if err != nil {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.sendItemLocked(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
 }
 
 // maxReloads limits how many of a peer's fetches may wait for the local store. Further ones would time out anyway.
@@ -100,20 +82,6 @@ func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 		}
 	}
 	c.sendFetchResponse(p, id, request, payload, known)
-}
-
-// serveLoad is like serveFetch, but reads a cart that is not in memory from the shared database.
-func (c *Core) serveLoad(p *peer, id [16]byte, request uint64) {
-	if c.serveWithVerdict(p, id, request) {
-		return
-	}
-	c.serveFetchFromDisk(p, id, request, func(ctx context.Context) ([]byte, bool) {
-		payload, err := c.o.Carts.Durable(ctx, id)
-		if err != nil || payload == nil {
-			return c.o.Carts.Recall(id)
-		}
-		return payload, true
-	})
 }
 
 // serveFetchFromDisk starts a job that responds to a fetch with the result of load. If p already has maxReloads such

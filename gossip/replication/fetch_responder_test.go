@@ -81,7 +81,7 @@ func TestVerdictOf(t *testing.T) {
 	}{
 		{request, 0, lookup.NotFound},
 		{request, 1, lookup.Found},
-		{request | 1<<62, 0, lookup.NotFound}, // an earlier release has returned the number unchanged
+		{request | 1<<62, 0, lookup.NotFound}, // the number has come back unchanged
 		{request | 1<<62, 1, lookup.Found},
 		{request | 1<<59, 1, lookup.Found},
 		{request | 1<<59, 0, lookup.Unavailable}, // found, but without a payload
@@ -95,25 +95,6 @@ func TestVerdictOf(t *testing.T) {
 			t.Errorf("n %#x, m %d: got verdict %d, want %d", test.n, test.m, got, test.want)
 		}
 	}
-}
-
-// An earlier release compares the whole number of a response with that of its request.
-func TestEarlierReleaseGetsNoVerdict(t *testing.T) {
-	const request = 7
-	s := connectedRegions(t, 1, "eu us")
-	eu, us := s.nodes[0], s.nodes[1]
-	respondWith(lookup.Reply{Verdict: lookup.Absent}, us)
-	var numbers []uint64
-	s.spy(func(_, _ *testNode, x envelope) {
-		if x.item.kind == kindFetched {
-			numbers = append(numbers, x.item.n)
-		}
-	})
-	eu.mu.Lock()
-	eu.sendItemLocked(eu.regions[0].remotes[0], item{kind: kindFetch, id: cartID(1), n: request})
-	eu.mu.Unlock()
-	s.run(time.Second)
-	expect(t, "numbers of the responses", numbers, []uint64{request})
 }
 
 func TestTimeoutIsNotAVerdict(t *testing.T) {

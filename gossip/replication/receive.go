@@ -262,7 +262,7 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 		case kindFetch:
 			c.serveFetch(p, it.id, it.n)
 		case kindLoad:
-			c.serveLoad(p, it.id, it.n)
+			c.serveWithVerdict(p, it.id, it.n)
 		default:
 			it.body = bytes.Clone(it.body)
 			todo = append(todo, it)

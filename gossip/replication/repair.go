@@ -241,7 +241,7 @@ func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 	case kindVector:
 		c.handleVector(ctx, p, it)
 	case kindFetch:
-		c.serveRemoteFetch(ctx, p, it)
+		c.serveWithVerdict(p, it.id, it.n)
 	default:
 		c.mu.Lock()
 		defer c.mu.Unlock()
