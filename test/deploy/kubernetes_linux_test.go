@@ -109,7 +109,7 @@ func updateReleasedManifest(t *testing.T, o *handbook.Operator, n *namespace) {
 	}
 	before := identities()
 	n.apply(render(t))
-	for _, r := range released.All[2:] { // rolls back to each later release, and upgrades from it
+	for _, r := range released.All[2:] { // the new manifest must apply over each release's
 		n.apply(manifestOf(t, r))
 		n.apply(render(t))
 	}
