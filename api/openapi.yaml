@@ -1597,7 +1597,7 @@ paths:
       summary: List undelivered orders and open refunds
       description: |
         Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
-        its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+        its cause ends. An empty list does not prove that the shop has stored every order.
 
         Requires an API key with the `support` or `admin` scope.
       security:
@@ -2417,7 +2417,7 @@ components:
         `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
 
         Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-        attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+        attempt of the same request, you get the whole cart instead.
         Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
         update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
       schema: {type: string}
@@ -2862,7 +2862,7 @@ components:
 
         This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
         or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
-        have IDs. While the cluster includes a node of protocol version 1, keys and operations share the limit of 5,000.
+        have IDs.
         Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
         Line removals, and commands without a key or ID, are still accepted.
       headers:
@@ -3301,7 +3301,7 @@ components:
     Quote:
       description: |
         What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
-        lines at the quoted prices. Only nodes of an earlier release omit it.
+        lines at the quoted prices.
       type: object
       required: [adjustments, shipping_options, total, messages]
       properties:
@@ -3309,7 +3309,7 @@ components:
           description: |
             An opaque value that covers the total, the selection, `prices`, the amount of each discount code, the email,
             both addresses and the shipping option. Send it as `quote_id` when you open the checkout. Absent if the quote has
-            no total, and until all nodes are upgraded.
+            no total.
           type: string
         line_item_ids:
           description: The lines that the quote covers. Present only if the request had `line_item_ids`.
@@ -3697,9 +3697,8 @@ components:
       description: |
         A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 
-        Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-        `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
-        only if they are set.
+        Addresses, `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are
+        present only if they are set.
       type: object
       required:
         - id
@@ -3943,7 +3942,7 @@ components:
         state: {$ref: '#/components/schemas/PaymentState'}
         idempotency_key: {description: The key to give to the payment provider. Each attempt has its own., type: string}
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
-        started_at: {description: '`null` if a node of release 0.3.0 started the next attempt.', type: string, format: date-time, nullable: true}
+        started_at: {description: '`null` if release 0.3.0 started the next attempt.', type: string, format: date-time, nullable: true}
         managed: {description: '`true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent.', type: boolean}
         processing: {description: '`true` if the attempt is pending, and the payment endpoint has reported it as `processing`, as for a direct debit. Otherwise absent.', type: boolean}
         total: {$ref: '#/components/schemas/Money'}
@@ -4770,7 +4769,7 @@ components:
         refund:
           description: |
             For a rejected completion that named an `attempt`, whether to refund that payment. It is `true` only if the payment
-            has bought nothing and never can. Nodes before 0.5.0 omit it.
+            has bought nothing and never can.
           type: boolean
         body_incomplete:
           description: For `malformed-request`, present if the body did not arrive in full. The request can be retried.

@@ -336,9 +336,8 @@ type CartState string
 
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
-// Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
-// only if they are set.
+// Addresses, `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are
+// present only if they are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
@@ -1212,7 +1211,7 @@ type PaymentAttempt struct {
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
 
-	// StartedAt `null` if a node of release 0.3.0 started the next attempt.
+	// StartedAt `null` if release 0.3.0 started the next attempt.
 	StartedAt *time.Time `json:"started_at"`
 
 	// State The state of a payment attempt.
@@ -1240,9 +1239,8 @@ type PaymentPatch struct {
 type PaymentResult struct {
 	// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 	//
-	// Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-	// `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
-	// only if they are set.
+	// Addresses, `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are
+	// present only if they are set.
 	Checkout Checkout `json:"checkout"`
 
 	// Message The shop's reason why the payment failed, as plain text. Only with `unpaid`, and optional.
@@ -1347,11 +1345,11 @@ type Problem struct {
 	QuantityStep *int64 `json:"quantity_step,omitempty"`
 
 	// Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
-	// lines at the quoted prices. Only nodes of an earlier release omit it.
+	// lines at the quoted prices.
 	Quote *Quote `json:"quote,omitempty"`
 
 	// Refund For a rejected completion that named an `attempt`, whether to refund that payment. It is `true` only if the payment
-	// has bought nothing and never can. Nodes before 0.5.0 omit it.
+	// has bought nothing and never can.
 	Refund *bool `json:"refund,omitempty"`
 
 	// SoldBy For a `checkout-conflict` when paying or completing, the ID of the checkout that was completed first.
@@ -1388,13 +1386,13 @@ type QueuedEvent struct {
 }
 
 // Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
-// lines at the quoted prices. Only nodes of an earlier release omit it.
+// lines at the quoted prices.
 type Quote struct {
 	Adjustments []Adjustment `json:"adjustments"`
 
 	// ID An opaque value that covers the total, the selection, `prices`, the amount of each discount code, the email,
 	// both addresses and the shipping option. Send it as `quote_id` when you open the checkout. Absent if the quote has
-	// no total, and until all nodes are upgraded.
+	// no total.
 	ID *string `json:"id,omitempty"`
 
 	// LineItemIDs The lines that the quote covers. Present only if the request had `line_item_ids`.
@@ -1464,7 +1462,7 @@ type QuotedCart struct {
 	Note     *string  `json:"note"`
 
 	// Quote What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
-	// lines at the quoted prices. Only nodes of an earlier release omit it.
+	// lines at the quoted prices.
 	Quote Quote `json:"quote"`
 
 	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.

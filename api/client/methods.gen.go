@@ -782,7 +782,7 @@ func (r ListTasksResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
 // ListTasksWithResponse List undelivered orders and open refunds
 //
 // Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
-// its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+// its cause ends. An empty list does not prove that the shop has stored every order.
 //
 // Requires an API key with the `support` or `admin` scope.
 //

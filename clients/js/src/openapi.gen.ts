@@ -959,7 +959,7 @@ export interface paths {
         /**
          * List undelivered orders and open refunds
          * @description Returns the orders and refunds of all regions that need the attention of staff, oldest first. A task disappears when
-         *     its cause ends. An empty list does not prove that the shop has stored every order. A node of release 0.6.0 returns 404.
+         *     its cause ends. An empty list does not prove that the shop has stored every order.
          *
          *     Requires an API key with the `support` or `admin` scope.
          */
@@ -1473,13 +1473,13 @@ export interface components {
         };
         /**
          * @description What a cart would cost now, and what the shopper should know before checking out. `subtotal` is the sum of the quoted
-         *     lines at the quoted prices. Only nodes of an earlier release omit it.
+         *     lines at the quoted prices.
          */
         Quote: {
             /**
              * @description An opaque value that covers the total, the selection, `prices`, the amount of each discount code, the email,
              *     both addresses and the shipping option. Send it as `quote_id` when you open the checkout. Absent if the quote has
-             *     no total, and until all nodes are upgraded.
+             *     no total.
              */
             id?: string;
             /** @description The lines that the quote covers. Present only if the request had `line_item_ids`. */
@@ -1804,9 +1804,8 @@ export interface components {
         /**
          * @description A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
          *
-         *     Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-         *     `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present
-         *     only if they are set.
+         *     Addresses, `country`, `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are
+         *     present only if they are set.
          */
         Checkout: {
             id: string;
@@ -2037,7 +2036,7 @@ export interface components {
             reference: string | null;
             /**
              * Format: date-time
-             * @description `null` if a node of release 0.3.0 started the next attempt.
+             * @description `null` if release 0.3.0 started the next attempt.
              */
             started_at: string | null;
             /** @description `true` if cartd started the attempt through the payment endpoint. Do not complete, fail or refund such an attempt. Otherwise absent. */
@@ -2682,7 +2681,7 @@ export interface components {
             quote?: components["schemas"]["Quote"];
             /**
              * @description For a rejected completion that named an `attempt`, whether to refund that payment. It is `true` only if the payment
-             *     has bought nothing and never can. Nodes before 0.5.0 omit it.
+             *     has bought nothing and never can.
              */
             refund?: boolean;
             /** @description For `malformed-request`, present if the body did not arrive in full. The request can be retried. */
@@ -3153,7 +3152,7 @@ export interface components {
          *
          *     This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
          *     or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
-         *     have IDs. While the cluster includes a node of protocol version 1, keys and operations share the limit of 5,000.
+         *     have IDs.
          *     Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
          *     Line removals, and commands without a key or ID, are still accepted.
          */
@@ -3359,7 +3358,7 @@ export interface components {
          *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
          *
          *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-         *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+         *     attempt of the same request, you get the whole cart instead.
          *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
          *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
          * @example return=minimal
@@ -3883,7 +3882,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4017,7 +4016,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4139,7 +4138,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4245,7 +4244,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4356,7 +4355,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4485,7 +4484,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4598,7 +4597,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -4711,7 +4710,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
@@ -6249,7 +6248,7 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     attempt of the same request, you get the whole cart instead.
                  *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
