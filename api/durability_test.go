@@ -84,7 +84,9 @@ func TestDurability(t *testing.T) {
 			region := &replicator{}
 			region.peers.Store(test.peers)
 			s := open(t, dev, func(_ *Options, o *cart.Options) {
-				o.Shared = test.shared
+				if test.shared {
+					shareStore(nil, o)
+				}
 				if test.peers > 0 {
 					o.Replicator = region
 				}
@@ -120,7 +122,7 @@ func TestDurability(t *testing.T) {
 func TestDurabilityOfReplay(t *testing.T) {
 	region := &replicator{}
 	region.peers.Store(1)
-	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Shared, o.Replicator = true, region })
+	s := open(t, dev, shareStore, func(_ *Options, o *cart.Options) { o.Replicator = region })
 	c := s.create(`{"currency":"EUR"}`)
 	for _, step := range [][2]string{{"default", "peers=2"}, {"default", "peers=2"}, {"database", "database"}} {
 		a := s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Idempotency-Key", "one", "Cart-Durability", step[0]).want(http.StatusOK)
@@ -205,8 +207,8 @@ func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 		t.Run(fmt.Sprintf("%v, %d remain, %d forgotten", test.configured, test.remaining, test.forgotten), func(t *testing.T) {
 			region := &shrunkenCluster{remaining: test.remaining, forgotten: test.forgotten}
 			region.peers.Store(1)
-			s := open(t, dev, func(o *Options, c *cart.Options) {
-				o.Durability, c.Shared, c.Replicator = test.configured, true, region
+			s := open(t, dev, shareStore, func(o *Options, c *cart.Options) {
+				o.Durability, c.Replicator = test.configured, region
 			})
 			path := "/v1/carts/" + s.do("POST", "/v1/carts", `{"currency":"EUR"}`, "Cart-Durability", "default").cart().ID + lineItemsPath
 			owner := &handlerOwner{Handler: s.handler}

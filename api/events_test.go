@@ -365,7 +365,7 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 		o.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
 	}
 	eu := open(t, dev, sharedSecret)
-	us := open(t, sharedSecret, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
+	us := open(t, sharedSecret, shareStore, func(_ *Options, o *cart.Options) { o.Replicator = isolatedReplicator{} })
 	trusted := cart.Access{Trusted: true}
 	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, store.Default)
 	if err != nil {

@@ -31,8 +31,8 @@ func TestGuestRequestsNameUnsearchedRegions(t *testing.T) {
 			core := replication.NewCore(replication.CoreOptions{
 				Replicas: 3, Now: time.Now, Spawn: func(uint64, func(context.Context)) {},
 			})
-			s := open(t, dev, func(_ *Options, o *cart.Options) {
-				o.Shared, o.Replicator = true, behindRegions{core, test.regions}
+			s := open(t, dev, shareStore, func(_ *Options, o *cart.Options) {
+				o.Replicator = behindRegions{core, test.regions}
 			})
 			list := s.do("GET", cartsRoute+"?email=zoe@shop.example", "").want(200)
 			export := s.do("GET", zoe, "").want(200)

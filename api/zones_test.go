@@ -5,13 +5,12 @@ import (
 	"net/http"
 	"testing"
 
-	"cartd/cart"
 	"cartd/cart/store"
 	"cartd/internal/base/wire"
 )
 
 func TestZonesInResponses(t *testing.T) {
-	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Shared = true })
+	s := open(t, dev, shareStore)
 	path := s.create(`{"currency":"EUR"}`).path + "/line-items"
 	old := versioned{&handlerOwner{Handler: s.handler}, wire.Zones - 1}
 	current := versioned{&handlerOwner{Handler: s.handler}, wire.Zones}

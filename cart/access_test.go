@@ -100,7 +100,7 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 				asked.Add(1)
 				return nil, true
 			}
-			o.Replicator, o.Shared = peers, true
+			o.Shared, o.Replicator = db, peers
 		}
 		s := start(t, o)
 		steps := stepsOf([]rules.Command{addN("A", 1)})

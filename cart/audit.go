@@ -40,7 +40,7 @@ func (s *Service) RefreshAudit(ctx context.Context) error { return s.auditor.Ref
 func (s *Service) newAuditor(rate int) *audit.Auditor {
 	return audit.New(audit.Options{
 		Store:       s.env.Store.Store,
-		Bookmarks:   s.env.Store.Bookmarks,
+		Bookmarks:   s.env.Store.Store,
 		Tasks:       s.env.Tasks,
 		Clock:       s.env.Clock,
 		Logger:      s.env.Log,

@@ -1,39 +1,12 @@
 package cart
 
 import (
-	"bytes"
-	"context"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
-
-// auditedStore adds the audit's bookmark to a queueStore.
-type auditedStore struct {
-	*queueStore
-	bookmarkMu sync.Mutex
-	bookmark   []byte
-}
-
-func (a *auditedStore) Bookmark(_ context.Context, name string) (store.Bookmark, error) {
-	a.bookmarkMu.Lock()
-	defer a.bookmarkMu.Unlock()
-	return store.Bookmark{Name: name, Value: a.bookmark}, nil
-}
-
-func (a *auditedStore) SwapBookmark(_ context.Context, old store.Bookmark, value []byte) (store.Bookmark, bool, error) {
-	a.bookmarkMu.Lock()
-	defer a.bookmarkMu.Unlock()
-	if !bytes.Equal(a.bookmark, old.Value) {
-		return old, false, nil
-	}
-	a.bookmark = value
-	return store.Bookmark{Name: old.Name, Value: value}, true, nil
-}
 
 func TestAuditFinishesALoginMergeThatNoQueueLists(t *testing.T) {
 	for name, rate := range map[string]int{"by default": 0, "on command": -1} {
@@ -42,7 +15,7 @@ func TestAuditFinishesALoginMergeThatNoQueueLists(t *testing.T) {
 				db, guests := withLogins(t, 1)
 				db.put(guests[0], lateWrite(t, db, guests[0]))
 				s := start(t, Options{
-					Store: &auditedStore{queueStore: db}, AuditRate: rate,
+					Store: db, AuditRate: rate,
 					CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 				})
 				synctest.Sleep(time.Minute)
@@ -60,12 +33,4 @@ func TestAuditFinishesALoginMergeThatNoQueueLists(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestStartAuditWithoutBookmarks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		if _, err := start(t, Options{Store: newFakeStore()}).StartAudit(t.Context(), 0); err == nil {
-			t.Error("StartAudit succeeded, although no pass can run")
-		}
-	})
 }

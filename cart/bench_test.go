@@ -13,7 +13,7 @@ import (
 
 // fill starts a Service with n five-line carts, and returns their clients.
 func fill(b testing.TB, n int) []*client {
-	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
+	s := start(b, Options{Store: newNullStore(), Memory: 1 << 40})
 	clients := make([]*client, n)
 	for i := range clients {
 		id, token, _, err := s.Create(b.Context(), Access{}, "EUR", fiveLines(i), store.Default)
@@ -149,7 +149,7 @@ type measured struct{ real, estimate float64 }
 // measureCarts creates n carts, applies requests(i) to cart i, and returns the average memory per cart: after the
 // writes, while idle, and after waking.
 func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, idle, woken measured) {
-	s := start(t, Options{Store: nullStore{}, Memory: 1 << 40})
+	s := start(t, Options{Store: newNullStore(), Memory: 1 << 40})
 	clients := make([]client, n)
 	empty := memoryInUse()
 	measure := func() measured {

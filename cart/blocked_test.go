@@ -14,7 +14,7 @@ import (
 // startBlocked starts a node without a database, and returns a cart with one durable unit of A and one failed add of it.
 func startBlocked(t *testing.T, o Options) (*client, *fakeReplicator) {
 	db, peers := newFakeStore(), newFakeReplicator()
-	o.Store, o.Shared, o.Replicator = db, true, peers
+	o.Store, o.Shared, o.Replicator = db, db, peers
 	s := New(o)
 	t.Cleanup(func() { closeWithoutWaiting(t, s) })
 
@@ -65,7 +65,7 @@ func TestFailedWritesCountAgainstTheBudget(t *testing.T) {
 func TestFailedWritesLeaveRoomForSavedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := New(Options{Store: db, Shared: true, Replicator: newFakeReplicator(), Memory: smallBudget})
+		s := New(Options{Store: db, Shared: db, Replicator: newFakeReplicator(), Memory: smallBudget})
 		defer closeWithoutWaiting(t, s)
 		var carts []*client
 		for range 10 {

@@ -140,7 +140,7 @@ func TestFullNodeServesAllButEdits(t *testing.T) {
 		inBubble(t, name, func(t *testing.T) {
 			db := newFakeStore()
 			s := New(Options{
-				Store: db, Shared: true, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}, Memory: smallBudget,
+				Store: db, Shared: db, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}, Memory: smallBudget,
 				CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 			})
 			defer closeWithoutWaiting(t, s)
@@ -206,7 +206,8 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 	inBubble(t, "a peer saved before its commit timed out", func(t *testing.T) {
 		db := newRegionDatabase()
 		db.set(databaseHung)
-		s := New(Options{Store: &regionStore{db: db}, Shared: true, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}, Memory: smallBudget})
+		link := db.connect()
+		s := New(Options{Store: link, Shared: link, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}, Memory: smallBudget})
 		defer closeWithoutWaiting(t, s)
 		c := createLong(t, s)
 		c.do(addLines(400, 100)...)
@@ -241,7 +242,7 @@ func TestSpilledChangesLoadAboveTheBudget(t *testing.T) {
 
 		db := newFakeStore()
 		release := db.failUnavailable("the database is down")
-		successor := start(t, Options{Store: db, Shared: true, Replicator: newFakeReplicator(), Memory: 1 << 10})
+		successor := start(t, Options{Store: db, Shared: db, Replicator: newFakeReplicator(), Memory: 1 << 10})
 		r.first().EachLacking(func(id [16]byte, payload []byte) bool {
 			if err := successor.TakeUp(id, payload); err != nil {
 				t.Error(err)

@@ -124,8 +124,7 @@ func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (
 }
 
 // QueuedErasures returns a page of the erased carts whose data elsewhere may not be erased yet, like
-// [store.ReviewQueues.Queued]. It returns nothing if the store has no queues. A Service on which it is never called
-// discards the entries every hour.
+// [store.ReviewQueues.Queued]. A Service on which it is never called discards the entries every hour.
 func (s *Service) QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error) {
 	return s.customers.QueuedErasures(ctx, after, limit)
 }

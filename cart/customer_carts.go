@@ -17,8 +17,6 @@ func (s *Service) newCustomers(o Options) *customer.Manager {
 	return customer.New(customer.Options{
 		Carts:        customerCarts{s},
 		Store:        env.Store.Store,
-		Lister:       env.Store.Lister,
-		Queues:       env.Store.Queues,
 		Log:          env.Store.Log,
 		SharedStore:  env.Mode.SharesStore(),
 		PartialStore: env.Mode == source.ClusterLocal,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,94 +14,38 @@ import (
 	"cartd/crdt"
 )
 
-// queueStore adds review queues to a fakeStore. Its put method adds no entries, like an earlier release.
+// queueStore is a fakeStore that counts the reads of its queues and lists. Its put method adds no entries, like an
+// earlier release.
 type queueStore struct {
-	onePageStore
-	mu           sync.Mutex
-	entries      [store.Queues][]store.QueueEntry
-	lastKey      int64
+	*fakeStore
 	polls, lists atomic.Int64
 }
 
-func newQueueStore() *queueStore { return &queueStore{onePageStore: onePageStore{newFakeStore()}} }
-
-func (q *queueStore) Commit(ctx context.Context, changes []store.Change) error {
-	for _, c := range changes {
-		before := q.state(c.ID)
-		if err := q.fakeStore.Commit(ctx, []store.Change{c}); err != nil {
-			return err
+func newQueueStore() *queueStore {
+	q := &queueStore{fakeStore: newFakeStore()}
+	q.Before = func(_ context.Context, method string) error {
+		switch method {
+		case "Queued":
+			q.polls.Add(1)
+		case "List":
+			q.lists.Add(1)
 		}
-		if after := q.state(c.ID); after != nil && (before == nil || store.VersionHash(c.ID, before) != store.VersionHash(c.ID, after)) {
-			for _, r := range store.Reviews(c.ID, before, after) {
-				_ = q.Enqueue(ctx, r.Queue, []rules.ID{r.ID})
-			}
-		}
+		return nil
 	}
-	return nil
-}
-
-// save commits a state without any node seeing it.
-func (q *queueStore) save(t *testing.T, id rules.ID, state *crdt.State) {
-	t.Helper()
-	if err := q.Commit(t.Context(), []store.Change{{ID: id, State: state}}); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (q *queueStore) List(ctx context.Context, query store.Query) ([]store.Listed, *store.Position, error) {
-	q.lists.Add(1)
-	return q.onePageStore.List(ctx, query)
-}
-
-func (q *queueStore) Queued(_ context.Context, queue store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
-	q.polls.Add(1)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	page := slices.DeleteFunc(slices.Clone(q.entries[queue]), func(e store.QueueEntry) bool { return e.Key <= after })
-	return page[:min(limit, len(page))], nil
-}
-
-func (q *queueStore) Enqueue(_ context.Context, queue store.Queue, ids []rules.ID) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, id := range ids {
-		q.lastKey++
-		q.entries[queue] = append(q.entries[queue], store.QueueEntry{Key: q.lastKey, ID: id})
-	}
-	return nil
-}
-
-func (q *queueStore) Dequeue(_ context.Context, queue store.Queue, entries []store.QueueEntry) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.entries[queue] = slices.DeleteFunc(q.entries[queue], func(e store.QueueEntry) bool { return slices.Contains(entries, e) })
-	return nil
-}
-
-func (q *queueStore) Enqueued(store.Queue) int64 {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.lastKey
-}
-
-func (q *queueStore) Reviewable(ctx context.Context, after, last rules.ID) (ids []rules.ID, _ error) {
-	versions, err := q.Versions(ctx, after, last, 1000)
-	for _, v := range versions {
-		ids = append(ids, v.ID)
-	}
-	return ids, err
+	return q
 }
 
 func (q *queueStore) length(queue store.Queue) int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.entries[queue])
+	q.Lock()
+	defer q.Unlock()
+	return len(q.Queues[queue])
 }
 
-// start starts a Service that serves customers.
+// start starts a Service that serves customers. It runs no audit, which would make up for missing entries.
 func (q *queueStore) start(t *testing.T, o Options) *Service {
 	t.Helper()
 	o.Store, o.CustomerKey = q, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
+	o.AuditRate = -1
 	return start(t, o)
 }
 
@@ -112,7 +55,7 @@ var annCart = new(rules.CustomerKey).CartID("ann", "EUR", 0)
 func withLogins(t *testing.T, n int) (db *queueStore, guests []rules.ID) {
 	t.Helper()
 	db = newQueueStore()
-	s := New(Options{Store: db, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
+	s := New(Options{Store: db, AuditRate: -1, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
 	for range n {
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
@@ -159,7 +102,7 @@ func TestStartDoesNotReviewSettledCarts(t *testing.T) {
 func TestQueuedLateWriteIsSavedBeforeItsEntryIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, guests := withLogins(t, 1)
-		db.save(t, guests[0], lateWrite(t, db, guests[0]))
+		db.commitState(t, guests[0], lateWrite(t, db, guests[0]))
 		var down atomic.Bool
 		down.Store(true)
 		db.onCommit = func(context.Context, []store.Change) error {
@@ -168,7 +111,7 @@ func TestQueuedLateWriteIsSavedBeforeItsEntryIsRemoved(t *testing.T) {
 			}
 			return nil
 		}
-		s := db.start(t, Options{Shared: true, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
+		s := db.start(t, Options{Shared: db, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
 		synctest.Sleep(time.Minute)
 		wantAnnCart(t, s, annCart, "A=1 B=2")
 		if n := db.length(store.CustomerQueue); n != 1 || s.Stats().PendingReviews != 1 {
@@ -190,7 +133,7 @@ func TestQueuedLateWriteIsMissingFromTheCartInMemory(t *testing.T) {
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
 		synctest.Sleep(2 * time.Second)
-		db.save(t, guest.id, lateWrite(t, db, guest.id))
+		db.commitState(t, guest.id, lateWrite(t, db, guest.id))
 		synctest.Sleep(2 * time.Second)
 		wantStoredLines(t, db, "A=1 B=2")
 	})
@@ -203,7 +146,7 @@ func TestFailingEntriesDoNotBlockOthers(t *testing.T) {
 		for range failing {
 			_ = db.Enqueue(t.Context(), store.CustomerQueue, []rules.ID{rules.NewID()})
 		}
-		db.save(t, guests[0], lateWrite(t, db, guests[0]))
+		db.commitState(t, guests[0], lateWrite(t, db, guests[0]))
 		var failures atomic.Int64
 		db.onLoad = func(_ context.Context, id rules.ID) error {
 			if db.state(id) == nil && id != new(rules.CustomerKey).MarkerID("ann", 0) {
@@ -226,20 +169,20 @@ func TestQueuedCartsOfAnErasedCustomerAreErased(t *testing.T) {
 	tombstone, marker := &crdt.State{Erased: true}, new(rules.CustomerKey).MarkerID("ann", 0)
 	for name, arrive := range map[string]func(t *testing.T, from *queueStore, guest rules.ID) *queueStore{
 		"the tombstone arrives last": func(t *testing.T, from *queueStore, _ rules.ID) *queueStore {
-			from.save(t, annCart, tombstone)
+			from.commitState(t, annCart, tombstone)
 			return from
 		},
 		"the merged cart arrives last": func(t *testing.T, from *queueStore, guest rules.ID) *queueStore {
 			db := newQueueStore()
-			db.save(t, annCart, tombstone)
-			db.save(t, guest, from.state(guest))
+			db.commitState(t, annCart, tombstone)
+			db.commitState(t, guest, from.state(guest))
 			return db
 		},
 		"the customer cart arrives last": func(t *testing.T, from *queueStore, guest rules.ID) *queueStore {
 			db := newQueueStore()
 			db.put(guest, from.state(guest))
-			db.save(t, marker, tombstone)
-			db.save(t, annCart, from.state(annCart))
+			db.commitState(t, marker, tombstone)
+			db.commitState(t, annCart, from.state(annCart))
 			return db
 		},
 	} {
@@ -309,7 +252,7 @@ func TestErasuresAreDiscardedOnlyWithoutALedger(t *testing.T) {
 	for _, ledgers := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
 			db := newQueueStore()
-			db.save(t, rules.NewID(), &crdt.State{Erased: true})
+			db.commitState(t, rules.NewID(), &crdt.State{Erased: true})
 			if s := db.start(t, Options{}); ledgers > 0 {
 				_, _ = s.QueuedErasures(t.Context(), 0, 1)
 			}

@@ -19,7 +19,7 @@ var annAccess = Access{Customer: "ann"}
 // startWithCustomers starts a Service that serves customers. It also returns the cart id of the customer "ann".
 func startWithCustomers(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
 	t.Helper()
-	o.Store, o.CustomerKey = onePageStore{db}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
+	o.Store, o.CustomerKey = db, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
 	return start(t, o), new(rules.CustomerKey).CartID("ann", "EUR", 0)
 }
 
@@ -165,14 +165,16 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 		s, id := startWithCustomers(t, db, Options{})
 		guest := create(t, s, addN("A", 1))
 		mergeIntoAnnCart(t, s, guest)
-		synctest.Sleep(time.Second)
-		db.put(guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
+		synctest.Sleep(2 * time.Second)
+		s.env.Tasks.Stop() // as in a crash, so that only the next Service finds the entry
+		db.commitState(t, guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
 		s, _ = startWithCustomers(t, db, Options{})
 		synctest.Sleep(time.Second)
 		wantAnnCart(t, s, id, "B=2")
 
 		var calls atomic.Int64
-		db.put(id, &crdt.State{Erased: true})
+		s.env.Tasks.Stop()
+		db.commitState(t, id, &crdt.State{Erased: true})
 		startWithCustomers(t, db, Options{GuestErased: func(context.Context, rules.ID) error {
 			if calls.Add(1) == 1 {
 				return errors.New("unreachable")

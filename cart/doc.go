@@ -37,11 +37,11 @@
 //
 // # Standalone nodes on one database
 //
-// With [Options.Shared] and a [store.LeaseStore], several standalone nodes may run at once. A node that is alone holds a
-// lease and serves carts from memory. Otherwise it reads a cart from the store for every request, and polls the store for
+// With [Options.Shared], several standalone nodes may run at once. A node that is alone holds a lease ([store.Leases])
+// and serves carts from memory. Otherwise it reads a cart from the store for every request, and polls the store for
 // the carts that have followers. No node acknowledges a write while another holds the lease.
 //
-// With a [store.ChangeLog], a standalone node writes, follows and trims the log as a node of a cluster does. It thereby
+// A standalone node writes, follows and trims the [store.ChangeLog] as a node of a cluster does. It thereby
 // notices a rollback of the store, and saves its resident carts and the recent erasures again.
 //
 // # Clusters
@@ -61,7 +61,7 @@
 //     [Service.Vector], [Service.Compare], [Service.State]).
 //   - Each cart belongs to one of 4,096 slots. [Service.Keep] sets the slots that this node owns.
 //
-// If each node has a local store ([Options.Shared] is false), changes are saved immediately, but only peers can make
+// If each node has a local store ([Options.Shared] is nil), changes are saved immediately, but only peers can make
 // them safe. After a restart, a node serves stored carts only once it is in sync with a write quorum.
 //
 // # Memory and expiry

@@ -18,7 +18,7 @@ import (
 func TestPeerAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // the hedge commit makes change 0 safe
+		c := create(t, start(t, Options{Store: db, Shared: db, Replicator: peers})) // the hedge commit makes change 0 safe
 		_, release := db.blockCommits()
 		defer release()
 
@@ -85,7 +85,7 @@ func TestWritesFailInTime(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
 				x := newPeerCart(t, time.Now(), 1)
 				db.put(x.id, x.states[1])
-				s := New(Options{Store: db, Shared: c.shared, Replicator: peers})
+				s := New(Options{Store: db, Shared: sharedIf(c.shared, db), Replicator: peers})
 				defer closeWithoutWaiting(t, s)
 				x.client(t, s).want("A=1")
 				c.store(db)
@@ -302,10 +302,10 @@ func TestNonOwnerSavesAnUnconfirmedChangeWithoutItsBase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		x := newPeerCart(t, time.Now(), 2)
-		db.carts[x.id] = x.states[1]
+		db.Carts[x.id] = x.states[1]
 		s := start(t, Options{Store: db, Replicator: peers, Tolerate: 2})
 		synctest.Wait()
-		delete(db.carts, x.id) // the index still has the base
+		delete(db.Carts, x.id) // the index still has the base
 		peers.serveFetch(x.id, x.states[2])
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		s.Keep(noSlots, noSlots)
@@ -338,7 +338,7 @@ func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			o := sharedOptions(db, peers)
-			o.Shared = shared
+			o.Shared = sharedIf(shared, db)
 			s := start(t, o)
 			if shared {
 				db.failCommits(store.ErrUnavailable)
@@ -372,7 +372,7 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				s := start(t, Options{Store: db, Shared: shared, Replicator: peers})
+				s := start(t, Options{Store: db, Shared: sharedIf(shared, db), Replicator: peers})
 				x := newPeerCart(t, time.Now(), 3)
 				db.put(x.id, x.states[1])
 				c := x.client(t, s)

@@ -79,7 +79,7 @@ func (g *testCluster) joinWith(db *fakeStore) *node {
 	n := &node{cluster: g, start: uint64(len(g.nodes) + 1)}
 	n.store = &nodeStore{db, &n.dead}
 	o := g.options
-	o.Replicator, o.Store, o.Shared = n, n.store, g.store != nil
+	o.Replicator, o.Store, o.Shared = n, n.store, sharedIf(g.store != nil, n.store)
 	n.s = New(o)
 	g.nodes = append(g.nodes, n)
 	return n

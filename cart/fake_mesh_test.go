@@ -112,7 +112,7 @@ func (silentCarts) Look([16]byte, bool, func(lookup.Reply)) {}
 func (r *meshRegion) startNode() *meshNode {
 	r.mesh.started++
 	name := fmt.Sprint(r.name, r.mesh.started)
-	n := &meshNode{region: r, store: &regionStore{db: r.db}, lastJob: make(map[uint64]chan struct{}), wake: make(map[uint64]chan struct{})}
+	n := &meshNode{region: r, store: r.db.connect(), lastJob: make(map[uint64]chan struct{}), wake: make(map[uint64]chan struct{})}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.member = replication.Member{
 		Start: r.mesh.started, Name: name, Region: r.name, State: replication.Active,
@@ -124,7 +124,7 @@ func (r *meshRegion) startNode() *meshNode {
 	}
 	log := replication.LogCarts(n)
 	if r.localStores {
-		n.store.db = newRegionDatabase()
+		n.store = newRegionDatabase().connect()
 		log = nil
 	}
 	n.core = replication.NewCore(replication.CoreOptions{
@@ -133,7 +133,7 @@ func (r *meshRegion) startNode() *meshNode {
 		Spawn: n.spawn, Wake: n.signal,
 	})
 	n.Service = New(Options{
-		Store: n.store, Shared: !r.localStores, Replicator: n.core, Placed: true, Wire: n.core.Wire, DatabaseLag: meshLag, AuditRate: -1,
+		Store: n.store, Shared: sharedIf(!r.localStores, n.store), Replicator: n.core, Placed: true, Wire: n.core.Wire, DatabaseLag: meshLag, AuditRate: -1,
 		Tolerate: r.tolerate, Memory: r.memory,
 		CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	})

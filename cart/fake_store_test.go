@@ -1,26 +1,25 @@
 package cart
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
-	"sync/atomic"
+	"testing"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
-// fakeStore is an in-memory store. Its hooks run before an operation and without its lock, so they may block. If a hook
-// returns an error, the operation fails with it and has no effect.
+// fakeStore is a store in memory with faults that a test controls. Several Services may use it, even after one has closed
+// it. Its hooks run before an operation and without its lock, so they may block. If a hook returns an error, the operation
+// fails with it and has no effect.
 type fakeStore struct {
-	mu          sync.Mutex
-	carts       map[rules.ID]*crdt.State
-	unjoined    map[rules.ID][]*crdt.Delta // deltas whose base is missing
-	loads       map[rules.ID]int           // calls to Load, including unfinished ones
-	purges      []crdt.Timestamp
+	*memstore.Store // its lock also guards the fields below
+
+	loads       map[rules.ID]int // calls to Load, including unfinished ones
 	closed      bool
 	unreachable bool // Versions fails
 	rows        int  // the number of versions returned so far
@@ -32,62 +31,47 @@ type fakeStore struct {
 }
 
 func newFakeStore() *fakeStore {
-	return &fakeStore{carts: make(map[rules.ID]*crdt.State), unjoined: make(map[rules.ID][]*crdt.Delta), loads: make(map[rules.ID]int)}
+	return &fakeStore{Store: memstore.New(), loads: make(map[rules.ID]int)}
+}
+
+// sharedIf returns the value of Options.Shared for db.
+func sharedIf(shared bool, db store.Shared) store.Shared {
+	if !shared {
+		return nil
+	}
+	return db
 }
 
 func (f *fakeStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
-	f.mu.Lock()
+	f.Lock()
 	f.loads[id]++
 	hook := f.onLoad
-	f.mu.Unlock()
+	f.Unlock()
 	if hook != nil {
 		if err := hook(ctx, id); err != nil {
 			return nil, err
 		}
 	}
-	f.mu.Lock()
-	s := f.carts[id]
-	f.mu.Unlock()
-	if s == nil {
-		return nil, rules.ErrNotFound
-	}
-	// Like a real store, return a freshly decoded copy.
-	return crdt.DecodeState(crdt.AppendState(nil, s))
+	return f.Store.Load(context.WithoutCancel(ctx), id)
 }
 
+// Commit succeeds even if ctx has ended, because tests close their Services with such a context.
 func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
-	f.mu.Lock()
+	f.Lock()
 	hook := f.onCommit
-	f.mu.Unlock()
+	f.Unlock()
 	if hook != nil {
 		if err := hook(ctx, changes); err != nil {
 			return err
 		}
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+
 	rejection := store.RefusedError{Carts: make(map[rules.ID]error)}
 	for _, c := range changes {
-		if cause := f.rejections[c.ID]; cause != nil {
+		if cause := f.rejectionOf(c.ID); cause != nil {
 			rejection.Carts[c.ID] = cause
-			continue
-		}
-		s := f.carts[c.ID]
-		if s == nil {
-			s = new(crdt.State)
-		}
-		if c.Delta == nil {
-			s = crdt.Join(s, c.State)
-		} else if next, err := s.Apply(c.Delta); err == nil {
-			s = next
-		} else if c.State == nil {
-			f.unjoined[c.ID] = append(f.unjoined[c.ID], c.Delta)
-		} else {
-			return fmt.Errorf("a change of %v was committed before its base: %w", c.ID, err)
-		}
-		s = f.joinWaitingLocked(c.ID, s)
-		if s.Erased || len(s.VV) > 0 {
-			f.carts[c.ID] = s
+		} else if err := f.commitOne(context.WithoutCancel(ctx), c); err != nil {
+			return err
 		}
 	}
 	if len(rejection.Carts) > 0 {
@@ -96,57 +80,50 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 	return nil
 }
 
+// commitOne prefers a change's delta to its state, as a journal does. It thereby checks that the delta's base is stored.
+func (f *fakeStore) commitOne(ctx context.Context, c store.Change) error {
+	if c.Delta != nil && c.State != nil {
+		base := cmp.Or(f.state(c.ID), new(crdt.State))
+		if _, err := base.Apply(c.Delta); err != nil {
+			return fmt.Errorf("a change of %v was committed before its base: %w", c.ID, err)
+		}
+		c.State = nil
+	}
+	return f.Store.Commit(ctx, []store.Change{c})
+}
+
+func (f *fakeStore) rejectionOf(id rules.ID) error {
+	f.Lock()
+	defer f.Unlock()
+	return f.rejections[id]
+}
+
 // reject makes Commit reject all changes of a cart with cause. A nil cause ends that.
 func (f *fakeStore) reject(id rules.ID, cause error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	if f.rejections == nil {
 		f.rejections = make(map[rules.ID]error)
 	}
 	f.rejections[id] = cause
 }
 
-func (f *fakeStore) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.purges = append(f.purges, before)
-	n := 0
-	for id, s := range f.carts {
-		if s.Lifetime.Expires != 0 && s.Lifetime.Expires < before {
-			delete(f.carts, id)
-			n++
-		}
-	}
-	return n, nil
-}
-
-func (f *fakeStore) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, s := range f.carts {
-		if s.Lifetime.Expires != 0 && s.Lifetime.Expires < before {
-			expired++
-		}
-	}
-	return expired, len(f.carts), nil
-}
-
 func (f *fakeStore) Close() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	f.closed = true
 	return nil
 }
 
 func (f *fakeStore) hookLoad(hook func(context.Context, rules.ID) error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	f.onLoad = hook
 }
 
 func (f *fakeStore) hookCommit(hook func(context.Context, []store.Change) error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	f.onCommit = hook
 }
 
@@ -181,21 +158,29 @@ func (f *fakeStore) failCommits(err error) {
 }
 
 func (f *fakeStore) state(id rules.ID) *crdt.State {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.carts[id]
+	f.Lock()
+	defer f.Unlock()
+	return f.Carts[id]
 }
 
 func (f *fakeStore) put(id rules.ID, s *crdt.State) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.carts[id] = s
+	f.Lock()
+	defer f.Unlock()
+	f.Carts[id] = s
+}
+
+// commitState commits a state without any node seeing it. Unlike put, it adds to the review queues.
+func (f *fakeStore) commitState(t *testing.T, id rules.ID, state *crdt.State) {
+	t.Helper()
+	if err := f.Commit(t.Context(), []store.Change{{ID: id, State: state}}); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // allLoads returns the total number of calls to Load.
 func (f *fakeStore) allLoads() (n int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	for _, loads := range f.loads {
 		n += loads
 	}
@@ -203,27 +188,21 @@ func (f *fakeStore) allLoads() (n int) {
 }
 
 func (f *fakeStore) loadsOf(id rules.ID) int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	return f.loads[id]
 }
 
-func (f *fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (f *fakeStore) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
+	page, err := f.Store.Versions(ctx, after, last, limit)
+
+	f.Lock()
+	defer f.Unlock()
 	if f.unreachable {
 		return nil, store.ErrUnavailable
 	}
-	var all []store.StoredVersion
-	for id, s := range f.carts {
-		if bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			all = append(all, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
-		}
-	}
-	slices.SortFunc(all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	all = all[:min(limit, len(all))]
-	f.rows += len(all)
-	return all, nil
+	f.rows += len(page)
+	return page, err
 }
 
 // failUnavailable makes commits fail with ErrUnavailable until release is called.
@@ -239,97 +218,31 @@ func (f *fakeStore) hangCommits() {
 
 // rollBack replaces a stored cart with an earlier state, or deletes it if s is nil.
 func (f *fakeStore) rollBack(id rules.ID, s *crdt.State) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.carts[id] = s
+	f.Lock()
+	defer f.Unlock()
+	f.Carts[id] = s
 	if s == nil {
-		delete(f.carts, id)
+		delete(f.Carts, id)
 	}
 }
 
 // setUnreachable sets whether Versions fails, which is how the service probes its store.
 func (f *fakeStore) setUnreachable(away bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	f.unreachable = away
 }
 
 // versionsRead returns how many versions the store has returned so far.
 func (f *fakeStore) versionsRead() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.Lock()
+	defer f.Unlock()
 	return f.rows
 }
 
 // nullStore accepts every commit immediately and stores nothing.
-type nullStore struct{}
+type nullStore struct{ *memstore.Store }
 
-func (nullStore) Load(context.Context, rules.ID) (*crdt.State, error) { return nil, rules.ErrNotFound }
-func (nullStore) Commit(context.Context, []store.Change) error        { return nil }
-func (nullStore) Purge(context.Context, crdt.Timestamp) (int, error)  { return 0, nil }
-func (nullStore) Close() error                                        { return nil }
+func newNullStore() nullStore { return nullStore{memstore.New()} }
 
-func (nullStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
-	return 0, 0, nil
-}
-
-func (nullStore) Versions(context.Context, rules.ID, rules.ID, int) ([]store.StoredVersion, error) {
-	return nil, nil
-}
-
-// onePageStore lists all carts of a kind in one page, and never purges.
-type onePageStore struct{ *fakeStore }
-
-func (f onePageStore) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for id, state := range f.carts {
-		if rules.KindOf(state) == q.Kind {
-			carts = append(carts, store.Listed{ID: id, State: state})
-		}
-	}
-	return carts, nil, nil
-}
-
-func (onePageStore) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
-func (onePageStore) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
-
-// rollbackStore is a store.RollbackDetector whose incarnation the test sets.
-type rollbackStore struct {
-	*fakeStore
-	incarnation atomic.Int64
-}
-
-func (r *rollbackStore) Incarnation() int64 { return r.incarnation.Load() }
-
-// detectingStore is a store.RollbackDetector and store.EmptinessDetector that the test controls.
-type detectingStore struct {
-	*fakeStore
-	emptied  atomic.Bool
-	restarts atomic.Int64
-}
-
-func (w *detectingStore) Incarnation() int64 { return 1 + w.restarts.Load() }
-func (w *detectingStore) Emptied() bool      { return w.emptied.Load() }
-
-func (w *detectingStore) RuleOut(context.Context, rules.ID) error {
-	if w.Emptied() {
-		return store.ErrEmptied
-	}
-	return nil
-}
-
-// joinWaitingLocked joins the unjoined deltas of a cart into s, as far as it has their bases.
-func (f *fakeStore) joinWaitingLocked(id rules.ID, s *crdt.State) *crdt.State {
-	for before := -1; before != len(f.unjoined[id]); {
-		before = len(f.unjoined[id])
-		f.unjoined[id] = slices.DeleteFunc(f.unjoined[id], func(d *crdt.Delta) bool {
-			next, err := s.Apply(d)
-			if err == nil {
-				s = next
-			}
-			return err == nil
-		})
-	}
-	return s
-}
+func (nullStore) Commit(context.Context, []store.Change) error { return nil }

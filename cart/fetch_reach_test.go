@@ -31,7 +31,7 @@ func (p emptyHolders) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Res
 func TestLoadAsksAllPeersOnlyIfTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), emptyHolders{fakeReplicator: newFakeReplicator()}
-		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
+		s := start(t, Options{Store: db, Shared: db, Replicator: peers})
 		x := newPeerCart(t, time.Now(), 1)
 		peers.serveFetch(x.id, x.states[1])
 		_, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)

@@ -412,7 +412,8 @@ func TestDeltaAfterASavedFragmentIsSaved(t *testing.T) {
 func TestUnconfirmedFragmentIsSpilledButNotDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 2)
-		s := start(t, Options{Shared: true, Replicator: newFakeReplicator(), Tolerate: 2})
+		db := newFakeStore()
+		s := start(t, Options{Store: db, Shared: db, Replicator: newFakeReplicator(), Tolerate: 2})
 		deliver(t, s, x.id, whole(x.states[1]))
 		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
 		deliver(t, s, x.id, payload(x.deltas[2]))

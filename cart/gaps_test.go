@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartd/cart/internal/sched"
-	"cartd/cart/internal/source"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -18,7 +18,7 @@ import (
 func withStoredCart(t *testing.T, test func(*testing.T, *Service, peerCart)) {
 	synctest.Test(t, func(t *testing.T) {
 		db, x := newFakeStore(), newPeerCart(t, time.Now(), 3)
-		db.carts[x.id] = x.states[0]
+		db.Carts[x.id] = x.states[0]
 		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		synctest.Wait()
 		test(t, s, x)
@@ -76,7 +76,7 @@ func TestChangesOfFurtherReplicasNeedNoWholeCart(t *testing.T) {
 func addsOfSecondReplica(t *testing.T, db *fakeStore, x peerCart, n int) []*crdt.Delta {
 	second := author{t, 1, time.Now()}
 	_, state := second.step(x.states[0], addN("B", 1))
-	db.carts[x.id] = state
+	db.Carts[x.id] = state
 	deltas := make([]*crdt.Delta, n)
 	for i := range deltas {
 		deltas[i], state = second.step(state, addN("B", 1))
@@ -104,7 +104,7 @@ func TestUncheckedChangesOutliveTheirRegion(t *testing.T) {
 		close(arrived)
 		synctest.Wait()
 		x.client(t, s).want("B=3")
-		if len(db.unjoined[x.id]) > 0 {
+		if len(db.Fragments[x.id]) > 0 {
 			t.Error("a change was saved without its base")
 		}
 	})
@@ -147,7 +147,7 @@ func TestPartOfAPurgedCartIsNoDamage(t *testing.T) {
 	const purgedAfter = rules.TimeToLive + rules.TimeToPurge
 	for name, storePart := range map[string]func(*fakeStore, peerCart){
 		"a delta that needs a base": func(db *fakeStore, x peerCart) {
-			db.hookLoad(func(context.Context, rules.ID) error { return source.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
+			db.hookLoad(func(context.Context, rules.ID) error { return store.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
 		},
 		"a state without its first event": func(db *fakeStore, x peerCart) {
 			part := *x.states[1]
@@ -179,7 +179,7 @@ func TestOldPartDoesNotHideALiveCart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers, x := newFakeStore(), newFakeReplicator(), newPeerCart(t, time.Now().Add(-40*day), 1)
-				db.hookLoad(func(context.Context, rules.ID) error { return source.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
+				db.hookLoad(func(context.Context, rules.ID) error { return store.IncompleteError{Lifetime: x.deltas[1].Lifetime} })
 				peers.fetch = func(rules.ID) ([][]byte, bool) { return nil, !isPeerSilent }
 				s := start(t, sharedOptions(db, peers))
 				synctest.Wait()

@@ -89,9 +89,7 @@ func (w *timeWarp) sleep(d time.Duration, services ...*Service) {
 		for _, s := range services {
 			next := s.table.Ticks() + 1
 			skip = min(skip, ((s.purge.Phase()-next)%purgeTicks+purgeTicks)%purgeTicks)
-			if s.env.Store.PurgeTimers != nil {
-				skip = min(skip, (saveTimersTicks-next%saveTimersTicks)%saveTimersTicks)
-			}
+			skip = min(skip, (saveTimersTicks-next%saveTimersTicks)%saveTimersTicks)
 		}
 		for _, s := range services {
 			s.table.Inspect().SkipTicks(skip)
@@ -408,9 +406,10 @@ func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
 	return c
 }
 
-// sharedOptions returns the options of a cluster node with a shared database.
-func sharedOptions(db store.Store, peers *fakeReplicator) Options {
-	return Options{Store: db, Shared: true, Replicator: peers}
+// sharedOptions returns the options of a cluster node with a shared database and a full index. It runs no audit, so
+// that a test sees only the reads that it causes.
+func sharedOptions(db store.Shared, peers *fakeReplicator) Options {
+	return Options{Store: db, Shared: db, Replicator: peers, FullIndex: true, AuditRate: -1}
 }
 
 func wantReplayed(t *testing.T, r Result, replayed bool) {

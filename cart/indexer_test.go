@@ -23,7 +23,11 @@ func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 		db := newFakeStore()
 		old := newPeerCart(t, time.Now().Add(-rules.TimeToLive-rules.TimeToPurge-time.Hour), 1)
 		db.put(old.id, old.states[1])
-		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
+		for range 10 { // so that the purge is not unusually large
+			live := newPeerCart(t, time.Now(), 1)
+			db.put(live.id, live.states[1])
+		}
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		synctest.Wait()
 		for range 2 { // a cart that one scan misses may have been saved during that scan
 			s.purge.Round()
@@ -37,7 +41,7 @@ func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 
 // slowDiskStore is a database that takes time for each row of Versions, and has a statement timeout.
 type slowDiskStore struct {
-	rollbackStore
+	*fakeStore
 	perRow   atomic.Int64 // nanoseconds
 	every    atomic.Int64 // if not 0, every nth page times out whatever its size
 	pages    atomic.Int64
@@ -66,8 +70,7 @@ func (db *slowDiskStore) Versions(ctx context.Context, after, last rules.ID, lim
 
 // startOnSlowDisk returns a node that has indexed more than one full page of carts.
 func startOnSlowDisk(t *testing.T) (*Service, *slowDiskStore) {
-	db := &slowDiskStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
-	db.incarnation.Store(1)
+	db := &slowDiskStore{fakeStore: newFakeStore()}
 	state := newPeerCart(t, time.Now(), 1).states[1]
 	for range maxVersionPage + 100 {
 		db.put(rules.NewID(), state)
@@ -81,7 +84,7 @@ func TestTimeoutsShrinkThePagesOfVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.perRow.Store(int64(3 * time.Millisecond))
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		synctest.Sleep(30 * time.Second)
 		if s.Stats().Recovering {
 			t.Fatalf("still recovering after %d timeouts", db.timeouts.Load())
@@ -104,7 +107,7 @@ func TestTimeoutDoesNotInvalidateAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.every.Store(2)
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		synctest.Sleep(20 * time.Second)
 		pages := db.pages.Load()
 		synctest.Sleep(scanEvery / 2)
@@ -131,7 +134,7 @@ func TestFailoverInvalidatesAScan(t *testing.T) {
 		}
 		db.every.Store(0)
 		db.rollBack(x.id, nil)
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		for began := time.Now(); s.Stats().Recovering && time.Since(began) < 10*time.Second; {
 			synctest.Sleep(flushTick)
 		}
@@ -148,7 +151,7 @@ func TestInvalidScanEndsEarly(t *testing.T) {
 		db.setUnreachable(true)
 		synctest.Sleep(10 * time.Second)
 		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a scan
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		db.setUnreachable(false)
 		synctest.Sleep(50 * time.Second)
 		if s.Stats().Recovering {
@@ -229,8 +232,7 @@ func TestSharedStoreHasMoreThanAPeerSent(t *testing.T) {
 		db := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
 		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[3])
-		o := sharedOptions(db.fakeStore, newFakeReplicator())
-		o.Store = db
+		o := sharedOptions(db, newFakeReplicator())
 		s := start(t, o)
 		deliver(t, s, x.id, whole(x.states[1]))
 		close(db.gate)
@@ -323,8 +325,9 @@ func TestDatabaseRollback(t *testing.T) {
 // A purged cart is not mistaken for one that the database lost, and so is not saved again.
 func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newFakeStore()
-		o, clock := sharedOptions(db, newFakeReplicator()), newClock()
+		db, clock := newFakeStore(), newClock()
+		db.Now = clock.Now
+		o := sharedOptions(db, newFakeReplicator())
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
 		x := newPeerCart(t, clock.Now(), 1)
@@ -338,8 +341,8 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 		clock.advance(largePurgeDelay)
 		s.purge.Round()
 		synctest.Sleep(scanEvery + 10*time.Second)
-		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [slots.Count]uint64{} {
-			t.Errorf("got %d stored and %d resident carts, want none and an empty index", len(db.carts), s.Stats().Resident)
+		if len(db.Carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [slots.Count]uint64{} {
+			t.Errorf("got %d stored and %d resident carts, want none and an empty index", len(db.Carts), s.Stats().Resident)
 		}
 	})
 }
@@ -369,10 +372,8 @@ func TestOutageTriggersAScan(t *testing.T) {
 // A store is scanned immediately if its incarnation changes, and otherwise within a minute.
 func TestNewIncarnationTriggersAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := &rollbackStore{fakeStore: newFakeStore()}
-		db.incarnation.Store(1)
-		o := sharedOptions(db.fakeStore, newFakeReplicator())
-		o.Store = db
+		db := newFakeStore()
+		o := sharedOptions(db, newFakeReplicator())
 		s := start(t, o)
 		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
@@ -383,7 +384,7 @@ func TestNewIncarnationTriggersAScan(t *testing.T) {
 				t.Fatal(err)
 			}
 			db.rollBack(x.id, nil)
-			db.incarnation.Store(incarnation)
+			db.Server.Store(incarnation)
 			began := time.Now()
 			for db.state(x.id) == nil && time.Since(began) < 2*scanEvery {
 				synctest.Sleep(flushTick)
@@ -463,8 +464,8 @@ func TestSlotsAreGainedDuringAScan(t *testing.T) {
 		x := newPeerCartIn(t, true, time.Now(), 1)
 		y := newPeerCartIn(t, false, time.Now(), 1)
 		db.put(y.id, y.states[1])
-		o := sharedOptions(db.fakeStore, newFakeReplicator())
-		o.Store, o.Placed = db, true
+		o := sharedOptions(db, newFakeReplicator())
+		o.Placed = true
 		s := start(t, o)
 		s.Keep(evenSlots, noSlots)
 		synctest.Wait() // until the scan has queried the store
@@ -540,7 +541,7 @@ func TestScanOfScatteredSlots(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tc.carts), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db := new(sortedStore)
+				db := &sortedStore{nullStore: newNullStore()}
 				random := rand.New(rand.NewPCG(1, 2))
 				own := slotsWhere(func(int) bool { return random.IntN(8) == 0 })
 				var want [slots.Count]uint64
@@ -598,8 +599,8 @@ func (db *sortedStore) Versions(_ context.Context, after, last rules.ID, limit i
 
 func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Shared: db, Replicator: peers})
 		want := func(after time.Duration, recovering bool) {
 			t.Helper()
 			synctest.Sleep(after)
@@ -612,7 +613,7 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 		want(10*time.Second, false)
 		db.rollBack(c.id, nil)
 		release := db.failUnavailable("not yet")
-		db.restarts.Add(1)
+		db.Server.Add(1)
 		want(0, true)
 		want(2*scanEvery, true)
 		release()
@@ -627,17 +628,17 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 // later change is.
 func TestRecoveryInTheFirstMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		db.restarts.Store(-1)
-		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Placed: true})
+		db, peers := newFakeStore(), newFakeReplicator()
+		db.Server.Store(0)
+		s := start(t, Options{Store: db, Shared: db, Replicator: peers, Placed: true})
 		synctest.Wait()
-		db.restarts.Add(1)
+		db.Server.Add(1)
 		s.Keep(slotsWhere(func(int) bool { return true }), noSlots)
 		synctest.Sleep(10 * time.Second)
 		if s.Stats().Recovering {
 			t.Error("the node reports a recovery after a normal start")
 		}
-		db.restarts.Add(1)
+		db.Server.Add(1)
 		if !s.Stats().Recovering {
 			t.Error("the node reports no recovery after the incarnation changed")
 		}

@@ -44,9 +44,7 @@ func (s *Service) start() {
 		env.Tasks.Go(s.failover.Run)
 	}
 	env.Tasks.Go(s.runJanitor)
-	if env.Store.Bookmarks != nil {
-		env.Tasks.Go(s.auditor.Run)
-	}
+	env.Tasks.Go(s.auditor.Run)
 	if env.Mode.Clustered() {
 		env.Tasks.Go(s.table.RunFlusher)
 	}
@@ -62,12 +60,8 @@ func (s *Service) start() {
 // Service is closed. Periodic work needs no loop of its own: a job's Tick method starts it as a task when it is due.
 func (s *Service) runJanitor() {
 	env := s.env
-	if env.Store.Scrubber != nil {
-		env.Tasks.Go(s.purge.RunScrubs)
-	}
-	if env.Store.Lister != nil || env.Store.Queues != nil {
-		env.Tasks.Go(s.customers.Review)
-	}
+	env.Tasks.Go(s.purge.RunScrubs)
+	env.Tasks.Go(s.customers.Review)
 	s.purge.Start()
 	defer s.purge.Stop()
 	renewed := 0

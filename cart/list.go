@@ -114,27 +114,24 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 
 // find returns the carts of a page, plus one more if there is a next page.
 func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
-	lister := s.env.Store.Lister
 	switch {
 	case f.Customer != "":
 		carts, err := s.CartsOf(ctx, f.Customer)
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
-	case lister == nil:
-		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "this store does not support listing carts", Err: store.ErrUnlisted}
 	case f.Local || !s.env.Mode.Clustered():
-		return f.read(ctx, lister)
+		return f.read(ctx, s.env.Store)
 	}
 	if err := s.checkStoreComplete(); err != nil {
 		return nil, err
 	}
-	carts, err := f.read(ctx, lister)
+	carts, err := f.read(ctx, s.env.Store)
 	if err != nil || !s.mayBeStale(f, carts) {
 		return carts, err
 	}
 	if err := s.awaitStored(ctx); err != nil {
 		return nil, err
 	}
-	return f.read(ctx, lister)
+	return f.read(ctx, s.env.Store)
 }
 
 // filter is a Search with a fixed current time and a decoded cursor.

@@ -13,28 +13,19 @@ import (
 	"cartd/crdt"
 )
 
-// pagedStore is a Lister that counts the carts that it returns.
+// pagedStore counts the carts that it lists.
 type pagedStore struct {
 	*fakeStore
 	returned int
 }
 
-func (f *pagedStore) List(_ context.Context, q store.Query) (carts []store.Listed, next *store.Position, _ error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for id, state := range f.carts {
-		c, at := store.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
-		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
-			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || q.After.Compare(c.Position()) < 0) {
-			carts = append(carts, c)
-		}
-	}
-	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
-	if len(carts) > q.Limit {
-		carts, next = carts[:q.Limit], new(carts[q.Limit-1].Position())
-	}
+func (f *pagedStore) List(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
+	carts, next, err := f.fakeStore.List(ctx, q)
+
+	f.Lock()
+	defer f.Unlock()
 	f.returned += len(carts)
-	return carts, next, nil
+	return carts, next, err
 }
 
 // wantFound checks the results of a search twice: with one cart per page, and with the default page size.

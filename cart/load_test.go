@@ -89,9 +89,9 @@ func TestTokenWithoutContextWaitsToo(t *testing.T) {
 
 func TestEmptiedStoreRulesNothingOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
-		db.emptied.Store(true)
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Shared: db, Replicator: peers})
+		db.Lost.Store(true)
 		x := newPeerCart(t, time.Now(), 1)
 		x.client(t, s).wantError(rules.Unavailable, addN("A", 1))
 		if _, more := s.Recall(x.id); !more {
@@ -130,8 +130,7 @@ func TestNewerCart(t *testing.T) {
 				db, peers := &newerStore{fakeStore: newFakeStore()}, newFakeReplicator()
 				x := newPeerCart(t, time.Now(), 2)
 				db.put(x.id, x.states[1])
-				o := sharedOptions(db.fakeStore, peers)
-				o.Store = db
+				o := sharedOptions(db, peers)
 				s := start(t, o)
 				synctest.Wait()
 				c := x.client(t, s)

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/internal/shoptest"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 )
 
 // shopper uses one guest cart on a node with a live catalog.
@@ -27,7 +28,7 @@ type shopper struct {
 func withLiveCatalog(t *testing.T, o cart.Options, test func(s *shopper)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &shopper{T: t, catalog: &shoptest.Catalog{Products: shoptest.Products{"A": shoptest.At(100), "B": shoptest.At(200)}, Now: time.Now}}
-		o.Store, o.LiveCatalog = shoptest.Store{}, s.catalog
+		o.Store, o.LiveCatalog = memstore.New(), s.catalog
 		o.CustomerKey = func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
 		s.carts = cart.New(o)
 		defer func() { s.check(s.carts.Close(t.Context())) }()

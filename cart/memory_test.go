@@ -138,7 +138,7 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Memory: 1})
+		s := start(t, Options{Store: db, Shared: db, Replicator: peers, Memory: 1})
 		c := create(t, s)
 		gates := make(chan struct{})
 		db.hookCommit(func(context.Context, []store.Change) error { <-gates; return nil })

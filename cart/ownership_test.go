@@ -20,7 +20,7 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newFakeStore()
 				o := sharedOptions(db, newFakeReplicator())
-				o.Shared = shared
+				o.Shared = sharedIf(shared, db)
 				s := start(t, o)
 				bring := func(even bool) {
 					for i := range 40 {
@@ -54,8 +54,8 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 				}
 				checkMemory(t, s)
 				checkIndex(t, s)
-				if len(db.carts) != 80 {
-					t.Errorf("got %d stored carts, want 80", len(db.carts))
+				if len(db.Carts) != 80 {
+					t.Errorf("got %d stored carts, want 80", len(db.Carts))
 				}
 
 				late := newPeerCartIn(t, false, time.Now(), 1)
@@ -191,7 +191,7 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		o := sharedOptions(db, newFakeReplicator())
-		o.Shared, o.Placed = false, true
+		o.Shared, o.Placed = nil, true
 		s := start(t, o)
 		x := newPeerCart(t, time.Now(), 1)
 		want := store.VersionHash(x.id, x.states[1])

@@ -21,7 +21,7 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 			_, release := db.blockCommits()
 			defer release()
 			o := sharedOptions(db, newFakeReplicator())
-			o.Shared = shared
+			o.Shared = sharedIf(shared, db)
 			s := start(t, o)
 			hang := func(ctx context.Context, _ rules.ID) error {
 				<-ctx.Done()
@@ -60,7 +60,7 @@ func TestReload(t *testing.T) {
 		}
 		peers := newFakeReplicator()
 		o := sharedOptions(db, peers)
-		o.Shared, o.Placed = false, true // nothing is indexed before Keep
+		o.Shared, o.Placed = nil, true // nothing is indexed before Keep
 		s := New(o)
 		if s.Reload(rules.NewID()) == nil {
 			t.Error("Reload ruled out a cart before the store was indexed")
@@ -220,7 +220,7 @@ func FuzzPeer(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			o := sharedOptions(db, peers)
-			o.Shared = what&4 != 0
+			o.Shared = sharedIf(what&4 != 0, db)
 			s := start(t, o)
 			deliver(t, s, x.id, whole(x.states[1]))
 			if what&8 != 0 {

@@ -11,9 +11,9 @@ import (
 	"cartd/cart/store"
 )
 
-// monitoredStore implements store.Monitored, and counts the probes.
+// monitoredStore is a store whose own check the test controls. It counts the probes.
 type monitoredStore struct {
-	rollbackStore
+	*fakeStore
 	responsive atomic.Bool
 	probes     atomic.Int64
 }
@@ -24,16 +24,14 @@ func (m *monitoredStore) Versions(ctx context.Context, after, last rules.ID, lim
 	if after == rules.LastID {
 		m.probes.Add(1)
 	}
-	return m.rollbackStore.Versions(ctx, after, last, limit)
+	return m.fakeStore.Versions(ctx, after, last, limit)
 }
 
 func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := &monitoredStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
-		db.incarnation.Store(1)
+		db := &monitoredStore{fakeStore: newFakeStore()}
 		db.responsive.Store(true)
-		o := sharedOptions(db.fakeStore, newFakeReplicator())
-		o.Store = db
+		o := sharedOptions(db, newFakeReplicator())
 		s := start(t, o)
 		synctest.Sleep(10*probeEvery + time.Millisecond)
 		if n := db.probes.Load(); n != 0 {
@@ -43,7 +41,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 		begin := time.Now()
 		go func() {
 			time.Sleep(time.Millisecond)
-			db.incarnation.Store(2)
+			db.Server.Store(2)
 		}()
 		if !s.env.Store.AwaitProbe(nil) || time.Since(begin) > probeEvery/incarnationChecks {
 			t.Errorf("a new incarnation was noticed after %v", time.Since(begin))

@@ -40,9 +40,9 @@ func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	return response, err
 }
 
-// loggedStore combines a store with its change log, which may belong to a store that it wraps.
+// loggedStore combines the carts of a store with its change log.
 type loggedStore struct {
-	store.Store
+	store.Carts
 	store.ChangeLog
 }
 

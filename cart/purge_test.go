@@ -2,39 +2,31 @@ package cart
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil"
 )
-
-// clockStore is a store.Timekeeper that has the correct time.
-type clockStore struct{ *fakeStore }
-
-func (clockStore) Time(context.Context) (time.Time, error) { return time.Now(), nil }
 
 // A node whose clock is weeks ahead purges nothing at startup, or while another clock contradicts it. Without other
 // clocks, only the delay for large purges protects the carts.
 func TestAWrongClockPurgesNothing(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, test := range map[string]struct {
-		store    func(*fakeStore) store.Store
+		shared   bool
 		peers    func(*fakeReplicator)
 		lasts    time.Duration // until the clock is corrected
 		survives bool
 	}{
-		"corrected within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
-		"the database has a clock":    {func(f *fakeStore) store.Store { return clockStore{f} }, nil, purgeTicks * tick * 3 / 2, true},
-		"other nodes outvote it":      {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
-		"corrected during the delay":  {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay / 2, true},
-		"store without ExpiryCounter": {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, largePurgeDelay / 2, false},
-		"corrected after the delay":   {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay + 3*time.Hour, false},
+		"corrected within the hour":  {false, nil, 10 * time.Minute, true},
+		"the database has a clock":   {true, nil, purgeTicks * tick * 3 / 2, true},
+		"other nodes outvote it":     {false, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
+		"corrected during the delay": {false, nil, largePurgeDelay / 2, true},
+		"corrected after the delay":  {false, nil, largePurgeDelay + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -43,11 +35,11 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 				c := create(t, start(t, Options{Store: db, Now: warp.wall(time.Now), Elapsed: warp.elapsed}), addN("A", 1))
 				var clock offsetClock
 				clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
-				o := Options{Store: test.store(db), Now: warp.wall(clock.Now), Elapsed: warp.elapsed}
+				o := Options{Store: db, Shared: sharedIf(test.shared, db), Now: warp.wall(clock.Now), Elapsed: warp.elapsed}
 				if test.peers != nil {
 					peers := newFakeReplicator()
 					test.peers(peers)
-					o.Replicator, o.Shared = peers, true
+					o.Replicator = peers
 				}
 				s := start(t, o)
 				warp.sleep(test.lasts, c.s, s)
@@ -107,11 +99,10 @@ func TestLongPurgeContinuesHourly(t *testing.T) {
 
 const day = 24 * time.Hour
 
-// timerStore is a store without a clock of its own that lists carts and keeps the purge's timers.
+// timerStore is a store whose purge can be turned off.
 type timerStore struct {
 	*fakeStore
-	timers   atomic.Value // []byte
-	keepsAll bool         // no cart is purged or counted as expired
+	keepsAll bool // no cart is purged or counted as expired
 }
 
 func (f *timerStore) Expired(ctx context.Context, before crdt.Timestamp) (expired, all int, err error) {
@@ -126,29 +117,6 @@ func (f *timerStore) Purge(ctx context.Context, before crdt.Timestamp) (int, err
 		before = 0
 	}
 	return f.fakeStore.Purge(ctx, before)
-}
-
-func (f *timerStore) PurgeTimers(context.Context) ([]byte, error) {
-	timers, _ := f.timers.Load().([]byte)
-	return timers, nil
-}
-
-func (f *timerStore) PutPurgeTimers(_ context.Context, timers []byte) error {
-	f.timers.Store(timers)
-	return nil
-}
-
-func (f *timerStore) List(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
-	carts, _, err := onePageStore{f.fakeStore}.List(ctx, q)
-	carts = slices.DeleteFunc(carts, func(c store.Listed) bool {
-		at := c.State.Lifetime.Updated.Time()
-		return !at.After(q.UpdatedAfter) || !at.Before(q.UpdatedBefore)
-	})
-	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
-	if q.NewestFirst {
-		slices.Reverse(carts)
-	}
-	return carts, nil, err
 }
 
 // restarts runs one Service after another on a store. It must be used in a synctest bubble.
@@ -244,14 +212,12 @@ func TestPurgeTimersOfSeveralNodes(t *testing.T) {
 		due := r.add(1, dueAge)
 		r.add(99, 0)
 		r.run(func(*Service) { r.serve(40 * time.Minute) })
-		var atCrash any
+		var atCrash []byte
 		r.run(func(s *Service) {
 			r.warp.sleep(5*time.Minute+time.Second, s)
-			atCrash = r.store.timers.Load()
+			atCrash = r.store.Backup().Timers
 		})
-		if atCrash != nil {
-			r.store.timers.Store(atCrash)
-		}
+		r.store.Timers = atCrash
 		r.wantStored(due, true, "after 45 minutes")
 		r.serve(16 * time.Minute)
 		r.wantStored(due, false, "after 61 minutes")
@@ -359,7 +325,7 @@ func TestUnreadableTimersStartOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRestarts(t)
 		due := r.add(20, dueAge)
-		r.store.timers.Store([]byte("{damaged"))
+		r.store.Timers = []byte("{damaged")
 		r.serveRounds(day)
 		r.wantStored(due, true, "after a day")
 		r.serveRounds(time.Hour)

@@ -235,7 +235,8 @@ func newThreeRegions(t *testing.T, o Options) *threeRegions {
 	}
 	w := &threeRegions{fakeReplicator: newFakeReplicator(), us: far("us", 80*time.Millisecond), ap: far("ap", 200*time.Millisecond)}
 	w.setRemoteNodes(2)
-	o.Store, o.Shared, o.Replicator = newFakeStore(), true, w
+	db := newFakeStore()
+	o.Store, o.Shared, o.Replicator = db, db, w
 	w.eu = start(t, o)
 	return w
 }

@@ -113,8 +113,9 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 // Anti-entropy removes a purged cart from the index, whether or not it is resident.
 func TestRepairUnindexesPurgedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newFakeStore()
-		o, clock := sharedOptions(db, newFakeReplicator()), newClock()
+		db, clock := newFakeStore(), newClock()
+		db.Now = clock.Now
+		o := sharedOptions(db, newFakeReplicator())
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
 		now := clock.Now()
@@ -129,8 +130,8 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 		s.purge.Round() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
 		s.purge.Round()
-		if len(db.carts) > 0 || *s.Digests() == [slots.Count]uint64{} {
-			t.Fatalf("got %d stored carts, want none and a non-empty index", len(db.carts))
+		if len(db.Carts) > 0 || *s.Digests() == [slots.Count]uint64{} {
+			t.Fatalf("got %d stored carts, want none and a non-empty index", len(db.Carts))
 		}
 		for _, id := range []rules.ID{x.id, y.id} {
 			if p, _, err := s.State(t.Context(), id); p != nil || err != nil {

@@ -18,15 +18,13 @@ import (
 // laggingStore is a database with an asynchronous standby. A failover loses all carts, and Replication reports the
 // standby as behind unless caughtUp is set.
 type laggingStore struct {
-	rollbackStore
+	*fakeStore
 	caughtUp atomic.Bool
 	unlisted bool // the standby is not connected to the primary and has no slot
 }
 
 func newLaggingStore() *laggingStore {
-	db := &laggingStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
-	db.incarnation.Store(1)
-	return db
+	return &laggingStore{fakeStore: newFakeStore()}
 }
 
 func (db *laggingStore) Replication(ctx context.Context) (store.Replication, error) {
@@ -41,15 +39,15 @@ func (db *laggingStore) Replication(ctx context.Context) (store.Replication, err
 }
 
 func (db *laggingStore) failOver() {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	clear(db.carts)
-	db.incarnation.Add(1)
+	db.Lock()
+	defer db.Unlock()
+	clear(db.Carts)
+	db.Server.Add(1)
 }
 
 // node starts a Service on db with a database lag of a minute. It is standalone if peers is nil.
 func (db *laggingStore) node(t *testing.T, peers *fakeReplicator) *Service {
-	o := Options{Store: db, Shared: true, DatabaseLag: time.Minute}
+	o := Options{Store: db, Shared: db, DatabaseLag: time.Minute}
 	if peers != nil {
 		o.Replicator = peers
 	}
@@ -173,7 +171,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newLaggingStore()
 		successor := db.node(t, newFakeReplicator())
-		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now().Add(3 * time.Second)}})
+		s := start(t, Options{Store: db, Shared: db, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now().Add(3 * time.Second)}})
 		synctest.Wait()
 		held, loaded := savedByPeer(t, s, db), savedByPeer(t, s, db)
 		loaded.client(t, s).want("A=2")
@@ -224,7 +222,7 @@ func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
 		db := newLaggingStore()
 		db.unlisted = true
 		successor := db.node(t, newFakeReplicator())
-		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now()}})
+		s := start(t, Options{Store: db, Shared: db, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now()}})
 		synctest.Wait()
 		x := savedByPeer(t, s, db)
 		if err := s.Flush(t.Context()); err != nil {
@@ -254,7 +252,7 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 				var log bytes.Buffer
 				db := newLaggingStore()
 				db.unlisted = test.unseen
-				s := start(t, Options{Store: db, DatabaseLag: time.Minute, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+				s := start(t, Options{Store: db, Shared: db, DatabaseLag: time.Minute, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 				synctest.Wait()
 				create(t, s, addN("A", 1))
 				synctest.Sleep(test.idle)

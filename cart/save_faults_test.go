@@ -61,7 +61,7 @@ func failEachCommit(t *testing.T, fault func([]store.Change) error, shared, last
 
 // checkWorkloadIsSaved changes resident carts and fragments. It then ends the faults of db, and checks its contents.
 func checkWorkloadIsSaved(t *testing.T, db *fakeStore, shared bool) {
-	s := start(t, Options{Store: db, Shared: shared, Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
+	s := start(t, Options{Store: db, Shared: sharedIf(shared, db), Replicator: &promptPeers{fakeReplicator: newFakeReplicator()}})
 	defer db.failCommits(nil)
 	synctest.Wait()
 	edited, held, erased := newPeerCart(t, time.Now(), 2), newPeerCart(t, time.Now(), 2), newPeerCart(t, time.Now(), 1)

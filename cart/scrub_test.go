@@ -14,14 +14,13 @@ import (
 	"cartd/internal/testutil/handbook"
 )
 
-// scrubStore is a store.Scrubber whose Scrub blocks until the test sends its result.
+// scrubStore is a store whose Scrub blocks until the test sends its result.
 type scrubStore struct {
-	store.Store
+	*fakeStore
 	results chan error
 }
 
 func (s scrubStore) Scrub(context.Context) error { return <-s.results }
-func (scrubStore) Close() error                  { return nil }
 
 // A store is scrubbed at the times that the manual gives, and consecutive failures are logged once.
 func TestScrubbing(t *testing.T) {
@@ -30,7 +29,7 @@ func TestScrubbing(t *testing.T) {
 	page.Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		db, began := scrubStore{results: make(chan error)}, time.Now()
+		db, began := scrubStore{fakeStore: newFakeStore(), results: make(chan error)}, time.Now()
 		s := New(Options{Store: db, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		var minutes []float64
 		for _, answer := range []error{store.ErrUnavailable, store.ErrUnavailable, nil, nil} {

@@ -64,7 +64,7 @@ func TestOnlyADefiniteAnswerLetsACustomerStart(t *testing.T) {
 		"unreachable":   {fault: func(m *mesh, eu, us *meshRegion) { m.cut(eu, us) }},
 		"dead database": {fault: func(_ *mesh, _, us *meshRegion) { us.db.set(databaseDead) }},
 		"hung database": {fault: func(_ *mesh, _, us *meshRegion) { us.db.set(databaseHung) }},
-		"emptied":       {fault: func(_ *mesh, _, us *meshRegion) { us.db.emptied.Store(true) }},
+		"emptied":       {fault: func(_ *mesh, _, us *meshRegion) { us.db.Lost.Store(true) }},
 		"damaged": {fault: func(_ *mesh, _, us *meshRegion) {
 			us.db.hookLoad(func(context.Context, rules.ID) error { return store.ErrDamaged })
 		}},

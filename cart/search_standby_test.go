@@ -218,7 +218,8 @@ func TestStandbyDoesNotCountTowardDurability(t *testing.T) {
 func TestStandaloneNodeReadsNoStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newRegionDatabase()
-		s := New(Options{Store: &regionStore{db: db}, Shared: true, DatabaseLag: meshLag})
+		link := db.connect()
+		s := New(Options{Store: link, Shared: link, DatabaseLag: meshLag})
 		defer closeWithoutWaiting(t, s)
 		x := newPeerCart(t, time.Now(), 1)
 		db.put(x.id, x.states[1])

@@ -32,10 +32,10 @@ type Scheduler = sched.Scheduler
 // Options configure a [Service]. Only Store is required.
 type Options struct {
 	Store store.Store
-	// Shared reports that other nodes write to Store too, and that it outlives each of them. In a cluster, only a
-	// commit to a shared store makes a write safe. Standalone nodes coordinate through it if it is a
-	// [store.LeaseStore].
-	Shared     bool
+	// Shared is the same store as Store if other nodes write to it too, and nil if it is local. In a cluster, only a
+	// commit to a shared store makes a write safe. Standalone nodes coordinate through it. Carts are loaded and committed
+	// only through Store, so a wrapper need not replace both.
+	Shared     store.Shared
 	Replicator Replicator   // nil for a standalone node
 	Placed     bool         // own no slots until the first call to [Service.Keep], instead of all
 	Tolerate   int          // how many nodes of a cluster may fail at once; 1 if zero
@@ -46,10 +46,10 @@ type Options struct {
 	// pulled from other regions a quarter as much again. Zero disables retention.
 	DatabaseLag time.Duration
 	// FullIndex ignores the store's change log. A node of a cluster then indexes and scans all stored carts of its slots, as
-	// it does with a store that has none. A standalone node then does not compare its carts with a restored store.
+	// it does with a local store. A standalone node then does not compare its carts with a restored store.
 	FullIndex bool
 	// AuditRate is how many stored carts the daily audit checks in a second; [DefaultAuditRate] if zero. If it is
-	// negative, the audit runs only after [Service.StartAudit]. Only a [store.Bookmarker] is audited.
+	// negative, the audit runs only after [Service.StartAudit].
 	AuditRate int
 	// Catalogue returns the current catalog, which supplies the price, title and image of an added product unless the
 	// caller sets them. It may be nil.
@@ -103,7 +103,7 @@ type Service struct {
 	env       *source.Env
 	table     *resident.Table
 	committer *commit.Committer
-	lease     *lease.Keeper  // nil unless this is a standalone node on a shared [store.LeaseStore]
+	lease     *lease.Keeper  // nil unless this is a standalone node on a shared store
 	watcher   *lease.Watcher // nil unless this is a node of a cluster on such a store
 
 	// The jobs.

@@ -143,8 +143,8 @@ func TestCloseEndsLoads(t *testing.T) {
 		ended := make(chan bool, 1)
 		db.hookLoad(func(ctx context.Context, _ rules.ID) error {
 			<-ctx.Done()
-			db.mu.Lock()
-			defer db.mu.Unlock()
+			db.Lock()
+			defer db.Unlock()
 			ended <- db.closed
 			return ctx.Err()
 		})

@@ -11,15 +11,15 @@ import (
 // initLease prepares the heartbeats of a standalone node that shares its store or, in a cluster, the watch for them.
 func (s *Service) initLease() {
 	env := s.env
-	if !env.Mode.SharesStore() || env.Store.Leases == nil {
+	if !env.Mode.SharesStore() {
 		return
 	}
 	if env.Mode.Clustered() {
-		s.watcher = lease.NewWatcher(env.Store.Leases, env.Tasks, env.Log)
+		s.watcher = lease.NewWatcher(env.Store.Shared, env.Tasks, env.Log)
 		return
 	}
 	s.lease = lease.New(lease.Options{
-		Store: env.Store.Leases, Tasks: env.Tasks, Elapsed: env.Clock.Elapsed, Logger: env.Log,
+		Store: env.Store.Shared, Tasks: env.Tasks, Elapsed: env.Clock.Elapsed, Logger: env.Log,
 		HasCarts: func(ctx context.Context) (bool, error) {
 			some, err := env.Store.Versions(ctx, rules.ID{}, rules.LastID, 1)
 			return len(some) > 0, err

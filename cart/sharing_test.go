@@ -1,7 +1,6 @@
 package cart
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -18,10 +17,9 @@ import (
 	"cartd/internal/testutil"
 )
 
-// database is a fakeStore with a lease record, for several standalone nodes.
+// database is a fakeStore for several standalone nodes.
 type database struct {
 	*fakeStore
-	record     []byte // guarded by mu
 	statements atomic.Int64
 }
 
@@ -29,7 +27,7 @@ func newDatabase() *database { return &database{fakeStore: newFakeStore()} }
 
 // connection is one node's access to a database.
 type connection struct {
-	onePageStore
+	*fakeStore
 	db          *database
 	cut         atomic.Bool // loads, commits and heartbeats fail
 	noHeartbeat atomic.Bool // only heartbeats fail, which is how a pause looks to the lease
@@ -57,35 +55,31 @@ func (c *connection) Commit(ctx context.Context, changes []store.Change) error {
 	return c.db.Commit(ctx, changes)
 }
 
-func (c *connection) Lease(context.Context) ([]byte, error) {
+func (c *connection) Lease(ctx context.Context) ([]byte, error) {
 	c.db.statements.Add(1)
-	c.db.mu.Lock()
-	defer c.db.mu.Unlock()
-	return c.db.record, c.check(true)
+	if err := c.check(true); err != nil {
+		return nil, err
+	}
+	return c.db.Lease(ctx)
 }
 
-func (c *connection) SwapLease(_ context.Context, old, next []byte) (bool, error) {
+func (c *connection) SwapLease(ctx context.Context, old, next []byte) (bool, error) {
 	if c.slowSwap.Load() {
 		time.Sleep(time.Millisecond)
 	}
 	c.db.statements.Add(1)
-	c.db.mu.Lock()
-	defer c.db.mu.Unlock()
-	if err := c.check(true); err != nil || !bytes.Equal(old, c.db.record) {
+	if err := c.check(true); err != nil {
 		return false, err
 	}
-	c.db.record = next
-	return true, nil
+	return c.db.SwapLease(ctx, old, next)
 }
 
-func (c *connection) VersionsOf(_ context.Context, ids []rules.ID) (all []store.StoredVersion, _ error) {
+func (c *connection) VersionsOf(ctx context.Context, ids []rules.ID) ([]store.StoredVersion, error) {
 	c.db.statements.Add(1)
-	for _, id := range ids {
-		if state := c.db.state(id); state != nil {
-			all = append(all, store.StoredVersion{ID: id, Version: store.VersionHash(id, state)})
-		}
+	if err := c.check(false); err != nil {
+		return nil, err
 	}
-	return all, c.check(false)
+	return c.db.VersionsOf(ctx, ids)
 }
 
 // instance is a standalone node on a database.
@@ -97,8 +91,11 @@ type instance struct {
 
 // launch starts a node without waiting for its admission.
 func (db *database) launch(t *testing.T) *instance {
-	link := &connection{onePageStore: onePageStore{db.fakeStore}, db: db}
-	s := New(Options{Store: link, Shared: true, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
+	link := &connection{fakeStore: db.fakeStore, db: db}
+	s := New(Options{
+		Store: link, Shared: link, FullIndex: true, AuditRate: -1, // so that only the lease keeps the node's carts current
+		CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
+	})
 	stop := sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
@@ -389,17 +386,17 @@ func shareAtRandom(t *testing.T, random *rand.Rand) {
 
 // failOver lets lag pass, and then undoes the heartbeats of that time during an outage.
 func failOver(db *database, nodes []*instance, lag time.Duration) {
-	db.mu.Lock()
-	copied := db.record
-	db.mu.Unlock()
+	db.Lock()
+	copied := db.LeaseRecord
+	db.Unlock()
 	synctest.Sleep(lag)
 	for _, n := range nodes {
 		n.link.cut.Store(true)
 	}
 	synctest.Sleep(lease.Duration)
-	db.mu.Lock()
-	db.record = copied
-	db.mu.Unlock()
+	db.Lock()
+	db.LeaseRecord = copied
+	db.Unlock()
 	for _, n := range nodes {
 		n.link.cut.Store(false)
 	}

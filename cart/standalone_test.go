@@ -1,7 +1,6 @@
 package cart
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -15,11 +14,10 @@ import (
 	"cartd/crdt"
 )
 
-// fullDatabase is a store with a change log, a lease and a regions note, like PostgreSQL. Its own lock guards all fields.
+// fullDatabase is a loggingStore that also logs its commits, and whose regions note can fail. Its lock guards all fields.
 type fullDatabase struct {
 	*loggingStore
 	logs    bool
-	record  []byte
 	note    []byte
 	noteErr error
 }
@@ -32,10 +30,10 @@ func (db *fullDatabase) Commit(ctx context.Context, changes []store.Change) erro
 	if err := db.loggingStore.Commit(ctx, changes); err != nil {
 		return err
 	}
-	db.mu.Lock()
-	defer db.mu.Unlock()
+	db.Lock()
+	defer db.Unlock()
 	for _, c := range changes {
-		state := db.carts[c.ID]
+		state := db.Carts[c.ID]
 		if !db.logs || state == nil {
 			continue
 		}
@@ -47,21 +45,6 @@ func (db *fullDatabase) Commit(ctx context.Context, changes []store.Change) erro
 	return nil
 }
 
-func (db *fullDatabase) Lease(context.Context) (record []byte, _ error) {
-	db.locked(func() { record = db.record })
-	return record, nil
-}
-
-func (db *fullDatabase) SwapLease(_ context.Context, old, next []byte) (swapped bool, _ error) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	if !bytes.Equal(old, db.record) {
-		return false, nil
-	}
-	db.record = next
-	return true, nil
-}
-
 func (db *fullDatabase) RegionsNote(context.Context) (note []byte, err error) {
 	db.locked(func() { note, err = db.note, db.noteErr })
 	return note, err
@@ -69,7 +52,7 @@ func (db *fullDatabase) RegionsNote(context.Context) (note []byte, err error) {
 
 // launch starts a node on db without retention. stop may be called before the test ends.
 func (db *fullDatabase) launch(t *testing.T, o Options) (s *Service, stop func()) {
-	o.Store, o.Shared = db, true
+	o.Store, o.Shared = db, db
 	s = New(o)
 	stopped := false
 	stop = func() {
@@ -99,7 +82,7 @@ var signsOfLoss = map[string]struct {
 	give   func(*fullDatabase)
 	within time.Duration
 }{
-	"failover":     {func(db *fullDatabase) { db.incarnation.Add(1) }, 3 * probeEvery},
+	"failover":     {func(db *fullDatabase) { db.Server.Add(1) }, 3 * probeEvery},
 	"restore":      {func(db *fullDatabase) { db.locked(func() { db.rewound = true }) }, standaloneLogEvery + 2*probeEvery},
 	"deleted rows": {func(*fullDatabase) {}, scanEvery + 3*probeEvery},
 }
@@ -194,7 +177,7 @@ func TestStandaloneNodeRecallsErasures(t *testing.T) {
 			db.rollBack(id, state)
 		}
 		before.at(s).want("A=1") // loaded before the node has noticed the restore
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		synctest.Sleep(2 * standaloneLogEvery)
 		for name, c := range map[string]*client{"before its start": before, "by another node": beside, "by itself": own} {
 			_, err := c.at(s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})

@@ -158,7 +158,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	rounds := underRace(40, 120)
 	db := newFakeStore()
 	peers := &promptPeers{fakeReplicator: newFakeReplicator()}
-	o := Options{Store: db, Shared: shared, Replicator: peers, Memory: 40_000}
+	o := Options{Store: db, Shared: sharedIf(shared, db), Replicator: peers, Memory: 40_000}
 	s := start(t, o)
 	var clients []*client
 	var peerCarts []peerCart
@@ -253,7 +253,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	}
 	s.Keep(allSlots, noSlots)
 	synctest.Wait()
-	again := start(t, Options{Store: db, Shared: shared, Replicator: newFakeReplicator()})
+	again := start(t, Options{Store: db, Shared: sharedIf(shared, db), Replicator: newFakeReplicator()})
 	synctest.Wait()
 	if *s.Digests() != *again.Digests() {
 		t.Error("the index differs from the store")

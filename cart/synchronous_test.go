@@ -8,7 +8,7 @@ import (
 	"cartd/cart/store"
 )
 
-// synchronousStore is a store.SynchronousStore whose commits always wait for a standby.
+// synchronousStore is a store whose commits always wait for a standby.
 type synchronousStore struct{ *fakeStore }
 
 func (synchronousStore) Synchronous() bool { return true }

@@ -15,9 +15,9 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// loggingStore is a store.ChangeLog whose position is the number of entries. Only save writes to its log.
+// loggingStore is a store whose change log the test writes with save. A position is a number of entries.
 type loggingStore struct {
-	rollbackStore
+	*fakeStore
 	entries  []store.StoredVersion
 	erasures []rules.ID
 	rewound  bool
@@ -27,25 +27,23 @@ type loggingStore struct {
 	trims    []time.Duration // arguments of TrimLog
 }
 
-var _ store.ChangeLog = (*loggingStore)(nil)
-
 // save stores a state as another node's commit would.
 func (db *loggingStore) save(id rules.ID, s *crdt.State) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	db.carts[id] = s
+	db.Lock()
+	defer db.Unlock()
+	db.Carts[id] = s
 	db.entries = append(db.entries, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
 }
 
 func (db *loggingStore) locked(f func()) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
+	db.Lock()
+	defer db.Unlock()
 	f()
 }
 
 func (db *loggingStore) Changes(_ context.Context, after store.LogPosition, limit int) (page store.LogPage, _ error) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
+	db.Lock()
+	defer db.Unlock()
 	db.reads++
 	if db.unreachable {
 		return page, store.ErrUnavailable
@@ -72,34 +70,20 @@ func (db *loggingStore) TrimLog(_ context.Context, age time.Duration) error {
 }
 
 func (db *loggingStore) VersionsOf(_ context.Context, ids []rules.ID) (found []store.StoredVersion, _ error) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
+	db.Lock()
+	defer db.Unlock()
 	db.lookups += len(ids)
 	for _, id := range ids {
-		if s := db.carts[id]; s != nil {
+		if s := db.Carts[id]; s != nil {
 			found = append(found, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
 		}
 	}
 	return found, nil
 }
 
-func (*loggingStore) EnableLog() {}
-
 func (db *loggingStore) DropLog(context.Context) error {
 	db.locked(func() { db.drops++ })
 	return nil
-}
-
-func (db *loggingStore) States(_ context.Context, ids []rules.ID, _ int) ([]*crdt.State, error) {
-	return []*crdt.State{db.state(ids[0])}, nil
-}
-
-func (*loggingStore) Bookmark(context.Context, string) (store.Bookmark, error) {
-	return store.Bookmark{}, store.ErrUnavailable
-}
-
-func (*loggingStore) SwapBookmark(context.Context, store.Bookmark, []byte) (store.Bookmark, bool, error) {
-	return store.Bookmark{}, false, store.ErrUnavailable
 }
 
 // loggingPeers is the LogReplicator of a single region's coordinator.
@@ -117,14 +101,12 @@ func (*loggingPeers) QueryRegion(string, []byte, func([]byte, bool)) {}
 func (*loggingPeers) Pulled(string, uint64, int, bool)               {}
 
 func newLoggingStore() *loggingStore {
-	db := &loggingStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
-	db.incarnation.Store(1)
-	return db
+	return &loggingStore{fakeStore: newFakeStore()}
 }
 
 func startLogging(t *testing.T, db *loggingStore) (*Service, *loggingPeers) {
 	peers := &loggingPeers{fakeReplicator: newFakeReplicator()}
-	s := start(t, Options{Store: db, Shared: true, Replicator: peers})
+	s := start(t, Options{Store: db, Shared: db, Replicator: peers, AuditRate: -1})
 	synctest.Wait()
 	return s, peers
 }
@@ -180,7 +162,7 @@ func TestDirtyCartIsRefreshedAfterMissedEntries(t *testing.T) {
 		if held, _ := s.Deliver(1, f.id, crdt.AppendDelta(nil, f.deltas[2])); !held {
 			t.Fatal("the delta was rejected")
 		}
-		db.locked(func() { db.carts[f.id] = f.states[3] })
+		db.locked(func() { db.Carts[f.id] = f.states[3] })
 		s.repair.CompareSoon()
 		synctest.Wait()
 		wantUnits(t, s, f, 3)
@@ -223,7 +205,7 @@ func TestRefreshThatMissesALoggedChangeIsRepeatedOnce(t *testing.T) {
 				before := db.allLoads()
 				db.locked(func() {
 					db.onLoad = func(context.Context, rules.ID) error {
-						db.locked(func() { db.carts[f.id] = reads[min(db.loads[f.id]-before, len(reads))-1] })
+						db.locked(func() { db.Carts[f.id] = reads[min(db.loads[f.id]-before, len(reads))-1] })
 						return nil
 					}
 				})
@@ -280,7 +262,7 @@ func TestLostCommitsAreSavedAgain(t *testing.T) {
 		sign   func(*loggingStore)
 		within time.Duration
 	}{
-		"failover":     {func(db *loggingStore) { db.incarnation.Add(1) }, 10 * time.Second},
+		"failover":     {func(db *loggingStore) { db.Server.Add(1) }, 10 * time.Second},
 		"restore":      {func(db *loggingStore) { db.locked(func() { db.rewound = true }) }, 10 * time.Second},
 		"deleted rows": {func(*loggingStore) {}, scanEvery + 10*time.Second},
 	} {
@@ -318,7 +300,7 @@ func TestRestoredCartIsErasedAgainAfterALoad(t *testing.T) {
 		s, _ := startLogging(t, db)
 		db.rollBack(f.id, f.states[1])
 		f.client(t, s).read()
-		db.incarnation.Add(1)
+		db.Server.Add(1)
 		synctest.Sleep(2 * probeEvery)
 		if _, err := f.client(t, s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); !isNotFound(err) {
 			t.Errorf("a write got %v, want not found", err)

@@ -104,7 +104,7 @@ func wantLastWatermark(t *testing.T, peers *fakeReplicator, want watermark) {
 func TestWatermarkOmitsAWriteDuringTheCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers, Tolerate: 2}))
+		c := create(t, start(t, Options{Store: db, Shared: db, Replicator: peers, Tolerate: 2}))
 		entered, release := db.blockCommits()
 		first := c.begin("", addN("A", 1))
 		<-entered

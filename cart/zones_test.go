@@ -50,7 +50,7 @@ func (c *client) beginInTwoZones(key string) <-chan response {
 func withZones(t *testing.T, test func(*testing.T, *client, zonedPeers)) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), zonedPeers{fakeReplicator: newFakeReplicator()}
-		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers}))
+		c := create(t, start(t, Options{Store: db, Shared: db, Replicator: peers}))
 		_, release := db.blockCommits()
 		defer release()
 		test(t, c, peers)
@@ -119,7 +119,8 @@ func TestZonesWithoutAnotherZone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				o := Options{Shared: test.shared}
+				db := newFakeStore()
+				o := Options{Store: db, Shared: sharedIf(test.shared, db)}
 				if test.clustered {
 					o.Replicator = &promptPeers{fakeReplicator: newFakeReplicator()}
 				}
@@ -164,7 +165,7 @@ const preferZonesFor = flush.HedgeAfter + flush.SpreadAfter
 func withPreferredZone(t *testing.T, lost bool, test func(*testing.T, *client, *fakeStore, zonedPeers)) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), zonedPeers{fakeReplicator: newFakeReplicator(), prefers: true, lost: lost}
-		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers}))
+		c := create(t, start(t, Options{Store: db, Shared: db, Replicator: peers}))
 		test(t, c, db, peers)
 	})
 }

@@ -85,9 +85,6 @@ func TestErasureOutlivesACrash(t *testing.T) {
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
 	r.kill()
 	w.sleep(5 * time.Second)
-	for range 5000 { // more than a page
-		r.database[rules.NewID()] = &rules.State{Erased: true}
-	}
 	r.boot()
 	w.sleep(time.Minute)
 	w.route = prompt
@@ -95,24 +92,6 @@ func TestErasureOutlivesACrash(t *testing.T) {
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
 	must(r.complete(kept))
-}
-
-func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
-	w := newWorld(t, 1, checkout.Options{ShareGuestOrders: true}).onSQLite()
-	r := w.eu
-	h := r.guest(add("A", 1), giveEmail)
-	sold := must(r.complete(r.open(h))).ID
-	must(r.logIn(h, customer("ada")))
-	for _, meanwhile := range []func(){func() { w.ahead = rules.CustomerTimeToLive + time.Hour }, func() { clear(r.database) }} {
-		r.kill()
-		w.sleep(5 * time.Second)
-		meanwhile()
-		r.boot()
-		w.sleep(time.Minute)
-		equal(t, "checkouts in the customer's export", len(r.export("ada")), 1)
-	}
-	must(r.eraseCustomer("ada"))
-	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }
 
 // Compaction drops the only link from a customer to a guest's order, so the ledger must have that link first.

@@ -16,6 +16,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 	"cartd/internal/testutil"
 )
@@ -57,13 +58,12 @@ func only(method string, t trip) func(string) trip {
 
 type region struct {
 	*process
-	w           *world
-	options     checkout.Options
-	database    database
-	purgeTimers []byte
-	keepPrices  bool
-	queue       *erasureQueue                         // nil if the store has no review queues
-	wrapLedger  func(checkout.Ledger) checkout.Ledger // may be nil
+	w          *world
+	options    checkout.Options
+	database   database
+	stored     *memstore.Database // its carts are those of database as of the last boot
+	keepPrices bool
+	wrapLedger func(checkout.Ledger) checkout.Ledger // may be nil
 }
 
 // process is one run of a region's node, from boot to kill.
@@ -105,13 +105,10 @@ func newShop(t *testing.T) *world { return newWorld(t, 1, checkout.Options{}) }
 func (r *region) boot() {
 	w, p := r.w, new(process)
 	p.ctx, p.kill = context.WithCancel(context.Background())
-	timed := timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}
-	var db store.Store = timed
-	if r.queue != nil {
-		db = queuingStore{timed, r.queue}
-	}
+	db := r.connect(p.ctx)
 	p.carts = cart.New(cart.Options{
-		Store: db, Shared: true, Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
+		Store: db, Shared: db, FullIndex: true, AuditRate: -1,
+		Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
 		KeepPrices:  r.keepPrices,

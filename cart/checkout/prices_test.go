@@ -29,8 +29,10 @@ func newMarket(w *world, name string, products shoptest.Products) *market {
 	m := &market{catalog: &shoptest.Catalog{Products: products, Now: w.now}, shop: &shoptest.Shop{Respond: adjustments}}
 	m.region = &region{process: new(process), w: w, options: checkout.Options{Region: name}, database: database{}}
 	m.ctx, m.kill = context.WithCancel(context.Background())
+	db := m.connect(m.ctx)
 	m.carts = cart.New(cart.Options{
-		Store: fakeStore{m.database, m.ctx}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Store: db, Shared: db, FullIndex: true, AuditRate: -1,
+		Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
 		Now: w.now, Elapsed: func() time.Duration { return w.elapsed }, LiveCatalog: m.catalog,
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 	})

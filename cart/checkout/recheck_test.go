@@ -26,7 +26,7 @@ func limitedA(limit int64) *rules.Catalogue {
 }
 
 func TestNewSalesLimitReachesOpenCheckouts(t *testing.T) {
-	r, _ := newRegionOnSQLite(t, nil)
+	r, _ := newRegionOnSQLite(t)
 	h := r.guest(add("A", 1))
 	unpaid, pending, late := r.open(h), r.open(r.guest(add("A", 1))), r.open(r.guest(add("A", 1)))
 	must(r.pay(pending))
@@ -47,7 +47,7 @@ func TestNewSalesLimitReachesOpenCheckouts(t *testing.T) {
 }
 
 func TestLoweredSalesLimitReachesACompletionWithoutAttempt(t *testing.T) {
-	r, _ := newRegionOnSQLite(t, nil)
+	r, _ := newRegionOnSQLite(t)
 	r.w.catalog = limitedA(5)
 	open := func() checkout.ID { return r.open(r.guest(add("A", 1))) }
 	pending, fitting, excess := open(), open(), open()
@@ -63,7 +63,7 @@ func TestLoweredSalesLimitReachesACompletionWithoutAttempt(t *testing.T) {
 }
 
 func TestWithdrawalStopsOnlyNewAttempts(t *testing.T) {
-	r, _ := newRegionOnSQLite(t, nil)
+	r, _ := newRegionOnSQLite(t)
 	open := func() checkout.ID { return r.open(r.guest(add("B", 1), add("A", 1))) }
 	refused, withoutAttempt, pending := open(), open(), open()
 	must(r.pay(pending))
@@ -86,7 +86,7 @@ func TestWithdrawalStopsOnlyNewAttempts(t *testing.T) {
 
 // A shop may withdraw a product as soon as it is sold. The buyer's other tab must still find the order.
 func TestRefusalNamesACompetingSale(t *testing.T) {
-	r, _ := newRegionOnSQLite(t, nil)
+	r, _ := newRegionOnSQLite(t)
 	h := r.guest(add("A", 1))
 	first := r.open(h)
 	sold := must(r.complete(r.open(r.do(h, add("B", 1))))).ID

@@ -12,52 +12,9 @@ import (
 	"cartd/internal/testutil"
 )
 
-// erasureQueue is the erasure queue of a database. Its other queues are always empty.
-type erasureQueue struct {
-	entries []store.QueueEntry
-	lastKey int64
-}
-
-// queuingStore adds an erasureQueue to a store.
-type queuingStore struct {
-	timedStore
-	*erasureQueue
-}
-
-func (s queuingStore) Commit(ctx context.Context, changes []store.Change) error {
-	if err := s.timedStore.Commit(ctx, changes); err != nil {
-		return err
-	}
-	for _, c := range changes {
-		if s.database[c.ID].Erased {
-			_ = s.Enqueue(ctx, store.ErasureQueue, []rules.ID{c.ID})
-		}
-	}
-	return nil
-}
-
-func (e *erasureQueue) Queued(_ context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
-	page := slices.DeleteFunc(slices.Clone(e.entries), func(e store.QueueEntry) bool { return e.Key <= after || q != store.ErasureQueue })
-	return page[:min(limit, len(page))], nil
-}
-
-func (e *erasureQueue) Enqueue(_ context.Context, _ store.Queue, ids []rules.ID) error {
-	for _, id := range ids {
-		e.lastKey++
-		e.entries = append(e.entries, store.QueueEntry{Key: e.lastKey, ID: id})
-	}
-	return nil
-}
-
-func (e *erasureQueue) Dequeue(_ context.Context, _ store.Queue, entries []store.QueueEntry) error {
-	e.entries = slices.DeleteFunc(e.entries, func(e store.QueueEntry) bool { return slices.Contains(entries, e) })
-	return nil
-}
-
-func (*erasureQueue) Enqueued(store.Queue) int64 { return 0 }
-
-func (*erasureQueue) Reviewable(context.Context, rules.ID, rules.ID) ([]rules.ID, error) {
-	return nil, nil
+// enqueueErasures adds carts to the erasure queue of the region's database.
+func (r *region) enqueueErasures(ids ...rules.ID) {
+	must(0, r.stored.Open().Enqueue(context.Background(), store.ErasureQueue, ids))
 }
 
 // restart kills the region's node, calls meanwhile, and boots the node again.
@@ -68,17 +25,11 @@ func (r *region) restart(meanwhile func()) {
 	r.boot()
 }
 
-func newQueuingRegion(t *testing.T, o checkout.Options) *region {
-	r := newWorld(t, 1, o).onSQLite().eu
-	r.restart(func() { r.queue = new(erasureQueue) })
-	return r
-}
-
 func TestQueuedErasureOutlivesACrash(t *testing.T) {
-	r := newQueuingRegion(t, checkout.Options{})
+	r := newWorld(t, 1, checkout.Options{}).onSQLite().eu
 	w := r.w
 	for range 6000 { // more than a page
-		_ = r.queue.Enqueue(r.ctx, store.ErasureQueue, []rules.ID{rules.NewID()})
+		r.enqueueErasures(rules.NewID())
 	}
 	h := r.guest(add("A", 1), giveEmail)
 	sold := must(r.complete(r.open(h))).ID
@@ -86,12 +37,12 @@ func TestQueuedErasureOutlivesACrash(t *testing.T) {
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
 	r.restart(func() {})
 	w.sleep(time.Minute)
-	equal(t, "entries while the ledger hangs", len(r.queue.entries), 1)
+	equal(t, "entries while the ledger hangs", len(r.stored.Queues[store.ErasureQueue]), 1)
 	w.route = prompt
 	w.sleep(time.Minute)
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
-	equal(t, "entries", len(r.queue.entries), 0)
+	equal(t, "entries", len(r.stored.Queues[store.ErasureQueue]), 0)
 
 	calls := 0
 	r.restart(func() {
@@ -120,7 +71,7 @@ func (l pickyLedger) EraseDeleted(ctx context.Context, carts []rules.ID, now tim
 }
 
 func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
-	r := newQueuingRegion(t, checkout.Options{})
+	r := newWorld(t, 1, checkout.Options{}).onSQLite().eu
 	var ids []rules.ID
 	for range 5 {
 		h := r.guest(add("A", 1), giveEmail)
@@ -129,19 +80,19 @@ func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
 	}
 	r.kill()
 	r.w.sleep(5 * time.Second)
-	_ = r.queue.Enqueue(r.ctx, store.ErasureQueue, ids)
+	r.enqueueErasures(ids...)
 	picky := pickyLedger{r.options.Ledger.(routedLedger), ids[1]}
 	r.wrapLedger = func(checkout.Ledger) checkout.Ledger { return picky }
 	r.boot()
 	r.w.sleep(time.Minute)
 	equal(t, "erasures in the ledger", len(r.w.ledger.erased), 4)
-	equal(t, "entries", len(r.queue.entries), 1)
+	equal(t, "entries", len(r.stored.Queues[store.ErasureQueue]), 1)
 }
 
 // The purge that follows a sweep deletes the only link from a customer to a guest's order.
 func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
 	testutil.SkipUnlessLong(t)
-	r := newQueuingRegion(t, checkout.Options{ShareGuestOrders: true})
+	r := newWorld(t, 1, checkout.Options{ShareGuestOrders: true}).onSQLite().eu
 	w, ada := r.w, customer("ada")
 	h := r.guest(add("A", 1), giveEmail)
 	sold := must(r.complete(r.open(h))).ID
@@ -154,7 +105,7 @@ func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
 	w.us.kill()
 	w.onlyEU, w.route = true, only("Attribute", trip{request: never})
 	w.sleep(5 * time.Second)
-	r.restart(func() { w.ahead, r.purgeTimers = rules.CustomerTimeToLive+rules.TimeToSweep+time.Hour, nil })
+	r.restart(func() { w.ahead, r.stored.Timers = rules.CustomerTimeToLive+rules.TimeToSweep+time.Hour, nil })
 	equal(t, "swept while the ledger hangs", sweptAfter(65*time.Minute), false)
 	w.route = prompt
 	equal(t, "swept", sweptAfter(time.Hour), true)

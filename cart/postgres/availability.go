@@ -140,7 +140,7 @@ func (s *Store) withTimeout(ctx context.Context) (context.Context, context.Cance
 // responsiveFor is how long a successful inspection counts. It is a little longer than the interval between them.
 const responsiveFor = 1250 * time.Millisecond
 
-// Responsive implements [store.Monitored], with [Store.Inspect] as the check. It is false after the connections were
+// Responsive implements [store.Server], with [Store.Inspect] as the check. It is false after the connections were
 // discarded, because only a new one identifies the server.
 func (s *Store) Responsive() bool {
 	at := s.breaker.inspected.Load()

@@ -82,7 +82,7 @@ func TestBacklogOfLargeCarts(t *testing.T) {
 	var w upsertTracer
 	db := &flakyStore{Store: open(t, pgtest.New(t), Options{Tracer: &w})}
 	db.down.Store(true)
-	s := cart.New(cart.Options{Store: db, Shared: true, Replicator: instantReplicator{}, Memory: 4 << 30})
+	s := cart.New(cart.Options{Store: db, Shared: db, Replicator: instantReplicator{}, Memory: 4 << 30})
 	title, image := strings.Repeat("x", 500), "https://shop.example/"+strings.Repeat("y", 450)
 	var steps []rules.Step
 	for i := range lines {

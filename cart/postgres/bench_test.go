@@ -202,7 +202,7 @@ func BenchmarkSeeding(b *testing.B) {
 				}
 			}
 			for b.Loop() {
-				service := cart.New(cart.Options{Store: unclosableStore{s}, Shared: true, Replicator: noPeers{}, Placed: true})
+				service := cart.New(cart.Options{Store: unclosableStore{s}, Shared: s, FullIndex: true, Replicator: noPeers{}, Placed: true})
 				service.Keep(own, [64]uint64{})
 				for again := time.Tick(100 * time.Microsecond); !service.Indexed(); {
 					<-again

@@ -45,9 +45,9 @@ func TestContract(t *testing.T) {
 	})
 }
 
-func TestChangeLogContract(t *testing.T) {
+func TestSharedContract(t *testing.T) {
 	t.Parallel()
-	storetest.RunChangeLog(t, func(t *testing.T) storetest.Database { return database{pgtest.New(t)} })
+	storetest.RunShared(t, func(t *testing.T) storetest.Database { return database{pgtest.New(t)} })
 }
 
 // TestContractThroughPooler runs the contract suite through PgBouncer in transaction mode.
@@ -85,7 +85,7 @@ func runContracts(t *testing.T, server *pgtest.Server, bouncer *pgtest.Bouncer) 
 
 	property.SetSeed(t)
 	storetest.Run(t, databaseOf)
-	storetest.RunChangeLog(t, databaseOf)
+	storetest.RunShared(t, databaseOf)
 }
 
 type database struct{ url string }

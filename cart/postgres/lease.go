@@ -9,7 +9,7 @@ import (
 	"cartd/internal/base/pg"
 )
 
-// Lease implements [store.LeaseStore].
+// Lease implements [store.Leases].
 func (s *Store) Lease(ctx context.Context) (record []byte, err error) {
 	record, err = s.readNote(ctx, leaseNote)
 	if err != nil {
@@ -18,7 +18,7 @@ func (s *Store) Lease(ctx context.Context) (record []byte, err error) {
 	return record, nil
 }
 
-// SwapLease implements [store.LeaseStore]. It does not wait for a synchronous standby, so that a standby's outage blocks
+// SwapLease implements [store.Leases]. It does not wait for a synchronous standby, so that a standby's outage blocks
 // no more than it has to.
 func (s *Store) SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error) {
 	swapped, err = s.swapNote(ctx, leaseNote, old, next, pg.SkipStandby)
@@ -28,7 +28,7 @@ func (s *Store) SwapLease(ctx context.Context, old, next []byte) (swapped bool, 
 	return swapped, nil
 }
 
-// VersionsOf implements [store.LeaseStore].
+// VersionsOf implements [store.ChangeLog].
 func (s *Store) VersionsOf(ctx context.Context, ids []rules.ID) (all []store.StoredVersion, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		all, err = queryVersions(ctx, c, "SELECT id, version FROM carts WHERE id = ANY($1)", bytesOf(ids))

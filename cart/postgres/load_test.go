@@ -225,7 +225,8 @@ func TestStandaloneNodesShareLoads(t *testing.T) {
 	var statements loadTracer
 	var nodes [2]*cart.Service
 	for i := range nodes {
-		nodes[i] = cart.New(cart.Options{Store: open(t, url, oneReader(&statements)), Shared: true})
+		db := open(t, url, oneReader(&statements))
+		nodes[i] = cart.New(cart.Options{Store: db, Shared: db})
 		defer func() { _ = nodes[i].Close(background) }()
 		nodes[i].AwaitAdmission(t.Context())
 	}

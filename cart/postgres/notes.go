@@ -128,7 +128,7 @@ func (s *Store) PutLedgerNote(ctx context.Context, note []byte) error {
 	return nil
 }
 
-// PurgeTimers implements [store.PurgeTimerStore].
+// PurgeTimers implements [store.Purger].
 func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	timers, err = s.readNote(ctx, purgeTimersNote)
 	if err != nil {
@@ -137,7 +137,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	return timers, nil
 }
 
-// PutPurgeTimers implements [store.PurgeTimerStore].
+// PutPurgeTimers implements [store.Purger].
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	if err := s.writeNote(ctx, purgeTimersNote, timers, replaceAlways); err != nil {
 		return fmt.Errorf("postgres: save the purge timers: %w", err)

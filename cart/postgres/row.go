@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	cartsource "cartd/cart/internal/source"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -136,23 +134,10 @@ func (r row) load(id rules.ID) (state *crdt.State, gapCount int, err error) {
 	case state != nil: // the missing changes may still arrive, or may have been lost unacknowledged with their author
 		return state, len(gaps), nil
 	case len(gaps) > 0:
-		incomplete := cartsource.IncompleteError{Lifetime: lifetimeOf(gaps)}
+		incomplete := store.IncompleteError{Lifetime: stored.LifetimeOf(gaps)}
 		return nil, 0, fmt.Errorf("%w: %v: %d fragments depend on missing changes", incomplete, id, len(gaps))
 	}
 	return nil, 0, rules.ErrNotFound
-}
-
-// lifetimeOf returns the lifetime by which the purge judges fragments without a snapshot.
-func lifetimeOf(fragments []*crdt.Delta) (l crdt.Lifetime) {
-	for _, d := range fragments {
-		ms, expires := stored.FragmentExpiry(d)
-		if !expires {
-			return crdt.Lifetime{}
-		}
-		l.Updated = max(l.Updated, d.Lifetime.Updated)
-		l.Expires = max(l.Expires, crdt.TimestampAt(time.UnixMilli(ms)))
-	}
-	return l
 }
 
 // maxCachedRows is the capacity of one generation of a rowCache.

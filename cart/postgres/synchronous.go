@@ -11,7 +11,7 @@ import (
 	"cartd/cart/store"
 )
 
-// Synchronous implements [store.SynchronousStore].
+// Synchronous implements [store.Standbys].
 func (s *Store) Synchronous() bool { return s.synchronous.Load() }
 
 // unchangedRow is a row that already has the changes of a commit.

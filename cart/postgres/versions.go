@@ -58,6 +58,9 @@ const selectStates = `SELECT state, coalesce(checksum, 0) FROM (
 		LATERAL (SELECT coalesce(length(state), 0)) AS s (size)
 	) AS sized WHERE n = 1 OR before < $2::BIGINT ORDER BY n`
 
+// Incomplete implements [store.Carts]. Every erasure reaches a shared store, so no cart needs to be listed.
+func (*Store) Incomplete() []rules.ID { return nil }
+
 // States implements [store.ChangeLog]. It ignores fragments. It may stop early before a cart on a corrupt page.
 func (s *Store) States(ctx context.Context, ids []rules.ID, maxBytes int) (states []*crdt.State, err error) {
 	if len(ids) == 0 {

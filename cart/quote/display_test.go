@@ -14,6 +14,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,7 +43,7 @@ func withPage(t *testing.T, o cart.Options, test func(p *page)) {
 				return quote.Response{Adjustments: []quote.Adjustment{{Type: quote.Shipping, Amount: 50}, {Type: quote.Tax, Amount: 7, Included: true}}}
 			}},
 		}
-		o.Store, o.LiveCatalog = shoptest.Store{}, p.catalog
+		o.Store, o.LiveCatalog = memstore.New(), p.catalog
 		p.carts = cart.New(o)
 		defer func() { p.check(p.carts.Close(t.Context())) }()
 		p.quotes = quote.New(quote.Options{Carts: p.carts, Shop: p.shop, Gate: func() error { return p.gate }})

@@ -17,8 +17,6 @@ const (
 	deleteBookmark  = "DELETE FROM bookmarks WHERE name = ?"
 )
 
-var _ store.Bookmarker = (*Store)(nil)
-
 // Bookmark implements [store.Bookmarker].
 func (s *Store) Bookmark(ctx context.Context, name string) (store.Bookmark, error) {
 	b := store.Bookmark{Name: name}

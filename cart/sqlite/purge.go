@@ -222,7 +222,7 @@ const (
 	putPurgeTimers    = "INSERT OR REPLACE INTO purge_timers (id, timers) VALUES (1, ?)"
 )
 
-// PurgeTimers implements [store.PurgeTimerStore].
+// PurgeTimers implements [store.Purger].
 func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	err = s.readers.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'purge_timers'").Scan(new(int))
 	if err == nil {
@@ -234,7 +234,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	return timers, nil
 }
 
-// PutPurgeTimers implements [store.PurgeTimerStore]. It waits for a running snapshot round.
+// PutPurgeTimers implements [store.Purger]. It waits for a running snapshot round.
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
 	return s.whileOpen(ctx, func() error {

@@ -8,8 +8,8 @@ import (
 	"cartd/crdt"
 )
 
-// ChangeLog is a shared [Store] that records which carts each commit changed. Nodes and remote regions read the log to
-// find what they have missed. With other stores, a node of a cluster indexes and scans all stored carts instead.
+// ChangeLog is the part of a [Shared] store that records which carts each commit changed. Nodes and remote regions read
+// the log to find what they have missed. Without it, a node of a cluster indexes and scans all stored carts instead.
 type ChangeLog interface {
 	Bookmarker
 
@@ -29,18 +29,20 @@ type ChangeLog interface {
 	// older than [ErasureLogAge]. It may be called by several nodes at once.
 	TrimLog(ctx context.Context, age time.Duration) error
 
-	// VersionsOf is like [Store.Versions] for the given carts, in any order.
+	// DropLog makes every existing position report a gap, because some node has committed without logging. It keeps the
+	// erasures and the bookmarks.
+	DropLog(ctx context.Context) error
+
+	// RegionsNote returns the note in which the store's region records the remote regions that may read the log, or nil.
+	// It is a JSON object that lists them under "others".
+	RegionsNote(ctx context.Context) ([]byte, error)
+
+	// VersionsOf is like [Carts.Versions] for the given carts, in any order.
 	VersionsOf(ctx context.Context, ids []rules.ID) ([]StoredVersion, error)
 
 	// States returns the stored states of the first of the given carts: at least one, and no further ones once their
 	// encodings add up to maxBytes. The state of a cart that has no usable snapshot is nil.
 	States(ctx context.Context, ids []rules.ID, maxBytes int) ([]*crdt.State, error)
-}
-
-// LogDropper is a [ChangeLog] that can be declared incomplete.
-type LogDropper interface {
-	// DropLog makes every existing position report a gap. It keeps the erasures and the bookmarks.
-	DropLog(ctx context.Context) error
 }
 
 // ErasureLogAge is how long a [ChangeLog] lists an erasure, so that nodes can repeat it after a restore. It is the
@@ -66,23 +68,4 @@ type LogPage struct {
 	// Rewound means that the store has lost a commit that the position covered, as after a restore. No entry that it
 	// still has is skipped.
 	Rewound bool
-}
-
-// Bookmarker is a [Store] that keeps the progress of background work beside the carts, so that a failover or a restore
-// takes both back together.
-type Bookmarker interface {
-	// Bookmark returns the bookmark with the given name. Its value is nil if there is none.
-	Bookmark(ctx context.Context, name string) (Bookmark, error)
-
-	// SwapBookmark replaces the value of old, or deletes it if value is nil, and returns the new bookmark. It does
-	// nothing and returns false if the stored value differs from old's, or if the server has changed since old was
-	// read: the new server may lack the work that value records. After an error, it may have been replaced.
-	SwapBookmark(ctx context.Context, old Bookmark, value []byte) (next Bookmark, swapped bool, err error)
-}
-
-// Bookmark is a small named value that is opaque to the store.
-type Bookmark struct {
-	Name   string
-	Value  []byte
-	Server int64 // identifies the run of the server from which the bookmark was read
 }

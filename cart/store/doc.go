@@ -1,15 +1,11 @@
 // Package store defines the contract between the cart service and its storage.
 //
-// A [Store] loads carts, commits changes by joining them into the stored state, purges expired carts and lists
-// versions for anti-entropy. Packages sqlite and postgres implement it, and package storetest checks an
-// implementation.
+// A [Store] loads carts, commits changes by joining them into the stored state, and supports the service's background
+// work. Package sqlite implements it. A [Shared] store is a database that several nodes use at once. Package postgres
+// implements that.
 //
-// Store cannot gain methods without breaking its implementations, so further capabilities are optional interfaces,
-// such as [Lister] and [Scrubber]. Callers find them with [As]. An implementation should assert each one that it
-// provides, so that renaming a method fails to compile:
+// Both contracts are complete: a store has every method, and callers never look for one with a type assertion. Their
+// parts, such as [Lister] and [ChangeLog], have names so that a caller can ask for only what it needs.
 //
-//	var _ store.Lister = (*Store)(nil)
-//
-// A store that wraps another should implement [Wrapper], or it hides the wrapped store's capabilities. Calls to
-// those go directly to the wrapped store, unless the wrapper implements them itself.
+// Package storetest checks an implementation, and package memstore has one in memory for tests.
 package store

@@ -12,8 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// Lister is a [Store] that can list carts by the time of their last write. Without it, the API cannot list carts,
-// customer carts are never purged, and a late write to a merged cart may be missed after a crash.
+// Lister is the part of a [Store] that lists carts by the time of their last write.
 type Lister interface {
 	// List returns a page of the carts that are not erased, ordered by [Position], and the position to continue after,
 	// which is nil at the end. Only the last page may be short. The result reflects all earlier commits, except for

@@ -8,9 +8,8 @@ import (
 	"cartd/crdt"
 )
 
-// ReviewQueues is a [Store] that keeps durable queues of the carts that need background work. It adds the [Reviews] of
-// each snapshot in the transaction that writes the snapshot. With other stores, every node reviews all merged, customer
-// and erased carts after each start instead.
+// ReviewQueues is the part of a [Store] that keeps durable queues of the carts that need background work. The store adds
+// the [Reviews] of each snapshot in the transaction that writes the snapshot.
 type ReviewQueues interface {
 	// Queued returns up to limit entries whose keys are greater than after, in key order. A short result marks the end.
 	// A store that writes snapshots in the background returns a commit's entries only once it has done so.

@@ -15,9 +15,19 @@ import (
 
 // Store is durable storage for carts. The service calls Commit from one goroutine at a time, and all other methods
 // concurrently.
-//
-// A store that nodes share may be rolled back to an earlier state while they run; see [RollbackDetector].
 type Store interface {
+	Carts
+	Lister
+	Purger
+	ReviewQueues
+	Bookmarker
+
+	// Close writes any buffered data and releases the store.
+	Close() error
+}
+
+// Carts is the part of a [Store] that reads and writes carts.
+type Carts interface {
 	// Load returns the join of all committed changes of a cart, except for deltas whose base was never committed. It
 	// returns [rules.ErrNotFound] if nothing was committed. If the stored cart is unusable, the error wraps
 	// [ErrDamaged], [ErrIncomplete] or [ErrNewer], and the cart is left untouched.
@@ -32,9 +42,6 @@ type Store interface {
 	// not acknowledge any more writes.
 	Commit(ctx context.Context, changes []Change) error
 
-	// Purge deletes the carts that expired before the given time, and returns their number. Tombstones never expire.
-	Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error)
-
 	// Versions returns, in id order, the versions of up to limit stored carts whose ids are in (after, last]. The zero
 	// ID and [rules.LastID] span all carts. A short result marks the end of the range. The store must not read beyond
 	// the range.
@@ -44,8 +51,14 @@ type Store interface {
 	// that has only such deltas is omitted.
 	Versions(ctx context.Context, after, last rules.ID, limit int) ([]StoredVersion, error)
 
-	// Close writes any buffered data and releases the store.
-	Close() error
+	// Incomplete returns the ids of the carts that Versions may omit, because they consist only of deltas whose base is
+	// missing. A node asks the others whether these were erased. A [Shared] store gets every tombstone, so it need not
+	// return any. It does no I/O.
+	Incomplete() []rules.ID
+
+	// Newer reports whether the store has found that a later release wrote the cart. The store neither replaces nor purges
+	// such a cart, and keeps further changes to it, including a tombstone, beside it. It does no I/O.
+	Newer(id rules.ID) bool
 }
 
 // Change is an update to one cart: a delta, and the state that it led to. State is nil if the node does not have the
@@ -72,6 +85,14 @@ var (
 	// ErrUnavailable means that the store is full or unreachable, and that the same commit may be retried.
 	ErrUnavailable = errors.New("cart: store unavailable")
 )
+
+// IncompleteError is an [ErrIncomplete] that says when the stored deltas expire.
+type IncompleteError struct {
+	Lifetime crdt.Lifetime // the latest times among the deltas; Expires is 0 if one of them is never purged
+}
+
+func (IncompleteError) Error() string { return ErrIncomplete.Error() }
+func (IncompleteError) Unwrap() error { return ErrIncomplete }
 
 // RefusedError means that the store committed all changes except those of some carts. It rejects each of these even on
 // its own, because of its contents or because another session has locked its row. They may be retried, since an

@@ -13,41 +13,14 @@ import (
 	"cartd/crdt"
 )
 
-// RunChangeLog runs the suite for a [store.ChangeLog]. create must return an empty, shared database that is removed when
-// the test ends.
-func RunChangeLog(t *testing.T, create func(t *testing.T) Database) {
-	for _, test := range []struct {
-		name string
-		run  func(*testing.T, Database)
-	}{
-		{"LogsWrites", logsWrites},
-		{"LogPages", logPages},
-		{"ConcurrentLogging", concurrentLogging},
-		{"InvalidPositions", invalidPositions},
-		{"TrimmedLog", trimmedLog},
-		{"Erasures", erasures},
-		{"States", states},
-		{"Bookmarks", bookmarks},
-	} {
-		t.Run(test.name, func(t *testing.T) { test.run(t, create(t)) })
-	}
-}
-
 // loggingStore is a store whose log is enabled.
-type loggingStore struct {
-	store.Store
-	store.ChangeLog
-}
+type loggingStore struct{ store.Shared }
 
 func openLogging(t *testing.T, db Database) loggingStore {
 	t.Helper()
-	s := open(t, db)
-	log, ok := store.As[store.ChangeLog](s)
-	if !ok {
-		t.Fatal("the store does not implement store.ChangeLog")
-	}
-	log.EnableLog()
-	return loggingStore{s, log}
+	s := openShared(t, db)
+	s.EnableLog()
+	return loggingStore{s}
 }
 
 // create commits n new carts together, and returns their authors.
@@ -222,6 +195,25 @@ func trimmedLog(t *testing.T, db Database) {
 	s.wantChanges(t, end, later...)
 }
 
+// droppedLog checks that a drop ends all positions, and keeps the erasures.
+func droppedLog(t *testing.T, db Database) {
+	s := openLogging(t, db)
+	start := s.wantGap(t, nil)
+	gone := s.create(t, 1)[0]
+	commit(t, s, gone.erase(t))
+	end := s.page(t, start, 100).Next
+
+	if err := s.DropLog(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.wantGap(t, start)
+	at := s.wantGap(t, end)
+	s.wantChanges(t, at, s.create(t, 1)...)
+	if ids, _, err := s.Erasures(t.Context(), nil, 10); err != nil || !slices.Equal(ids, []rules.ID{gone.id}) {
+		t.Errorf("Erasures = %v, %v; want %v", ids, err, gone.id)
+	}
+}
+
 func erasures(t *testing.T, db Database) {
 	s := openLogging(t, db)
 	carts := s.create(t, 7)
@@ -269,39 +261,4 @@ func states(t *testing.T, db Database) {
 		t.Fatal(err)
 	}
 	wantVersions(t, versions, carts)
-}
-
-func bookmarks(t *testing.T, db Database) {
-	s, other := openLogging(t, db), openLogging(t, db)
-	read := func(name string, want []byte) store.Bookmark {
-		t.Helper()
-		b, err := other.Bookmark(t.Context(), name)
-		if err != nil || b.Name != name || !bytes.Equal(b.Value, want) || (b.Value == nil) != (want == nil) {
-			t.Fatalf("Bookmark(%q) = %+v, %v; want the value %q", name, b, err, want)
-		}
-		return b
-	}
-	swap := func(old store.Bookmark, value []byte, want bool) store.Bookmark {
-		t.Helper()
-		next, swapped, err := s.SwapBookmark(t.Context(), old, value)
-		if err != nil || swapped != want {
-			t.Fatalf("SwapBookmark(%+v, %q) = %v, %v; want %v", old, value, swapped, err, want)
-		}
-		return next
-	}
-	none := swap(read("eu", nil), nil, true)
-	first := swap(none, []byte("first"), true)
-	swap(none, []byte("lost"), false)
-	swap(none, nil, false)
-	second := swap(first, []byte("second"), true)
-	swap(first, []byte("lost"), false)
-	swap(first, nil, false)
-	read("us", nil)
-
-	elsewhere := read("eu", []byte("second"))
-	elsewhere.Server++
-	swap(elsewhere, []byte("lost"), false)
-	swap(second, nil, true)
-	swap(second, []byte("lost"), false)
-	read("eu", nil)
 }

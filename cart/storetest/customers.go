@@ -63,9 +63,7 @@ func wantKept(t *testing.T, db Database, s store.Store, authors ...*author) stor
 		for _, a := range authors {
 			wantState(t, s, a.id, a.state)
 		}
-		if _, ok := s.(store.Lister); ok {
-			wantListed(t, s, store.Query{Kind: rules.CustomerCart, Limit: 10}, authors)
-		}
+		wantListed(t, s, store.Query{Kind: rules.CustomerCart, Limit: 10}, authors)
 	}
 	check()
 	db.Crash(t)
@@ -147,9 +145,9 @@ func wantPurge(t *testing.T, s store.Store, before time.Time, want int) {
 }
 
 // purgeOfCustomers checks that a customer cart is purged only after a sweep has emptied it, and that its id can then be
-// reused. It runs only for stores that implement store.Lister, because other stores predate customers.
+// reused.
 func purgeOfCustomers(t *testing.T, db Database) {
-	s := openLister(t, db)
+	s := open(t, db)
 	late := start.AddDate(1, 0, 0)
 	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.beginCustomer(t, start, "apples"))

@@ -7,17 +7,12 @@ import (
 	"testing"
 
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
 
 // leases checks that exactly one of several concurrent swaps succeeds, and that the record is not counted as a cart.
 func leases(t *testing.T, db Database) {
-	s := open(t, db)
-	st, ok := s.(store.LeaseStore)
-	if !ok {
-		t.Skip("the store does not implement store.LeaseStore")
-	}
-	if swapped, err := st.SwapLease(t.Context(), []byte("absent"), []byte("next")); swapped || err != nil {
+	s := openShared(t, db)
+	if swapped, err := s.SwapLease(t.Context(), []byte("absent"), []byte("next")); swapped || err != nil {
 		t.Fatalf("SwapLease of a missing record = %v, %v; want false, nil", swapped, err)
 	}
 	var old []byte
@@ -26,7 +21,7 @@ func leases(t *testing.T, db Database) {
 		var swaps sync.WaitGroup
 		for node := range byte(3) {
 			swaps.Go(func() {
-				if swapped, err := st.SwapLease(t.Context(), old, []byte{round, node}); err != nil {
+				if swapped, err := s.SwapLease(t.Context(), old, []byte{round, node}); err != nil {
 					t.Error(err)
 				} else if swapped {
 					winners.Add(1)
@@ -34,13 +29,13 @@ func leases(t *testing.T, db Database) {
 			})
 		}
 		swaps.Wait()
-		record, err := st.Lease(t.Context())
+		record, err := s.Lease(t.Context())
 		if err != nil || winners.Load() != 1 || len(record) != 2 || record[0] != round {
 			t.Fatalf("round %d: %d swaps succeeded, and Lease = %v, %v", round, winners.Load(), record, err)
 		}
 		old = slices.Clone(record)
 	}
-	if versions, err := st.VersionsOf(t.Context(), []rules.ID{{}, rules.NewID()}); len(versions) > 0 || err != nil {
+	if versions, err := s.VersionsOf(t.Context(), []rules.ID{{}, rules.NewID()}); len(versions) > 0 || err != nil {
 		t.Errorf("VersionsOf missing carts = %v, %v; want none", versions, err)
 	}
 }

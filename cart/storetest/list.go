@@ -17,21 +17,11 @@ import (
 
 var kinds = []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart}
 
-// openLister is like open, but skips the test if the store does not implement store.Lister.
-func openLister(t *testing.T, db Database) store.Store {
-	t.Helper()
-	s := open(t, db)
-	if _, ok := s.(store.Lister); !ok {
-		t.Skip("the store does not implement cart.Lister")
-	}
-	return s
-}
-
 // listAll returns the carts on all pages of a query. It waits while the store is still indexing.
 func listAll(tb TB, s store.Store, q store.Query) (all []store.Listed) {
 	tb.Helper()
 	for begin := time.Now(); ; {
-		page, next, err := s.(store.Lister).List(context.Background(), q)
+		page, next, err := s.List(context.Background(), q)
 		if errors.Is(err, store.ErrUnlisted) && time.Since(begin) < time.Minute {
 			continue
 		}
@@ -70,7 +60,7 @@ func wantListed(tb TB, s store.Store, q store.Query, authors []*author) {
 // list checks queries over carts of all kinds, with several carts per millisecond, while their update times and kinds
 // change.
 func list(t *testing.T, db Database) {
-	s := openLister(t, db)
+	s := open(t, db)
 	var authors []*author
 	check := func() {
 		t.Helper()
@@ -128,8 +118,8 @@ func list(t *testing.T, db Database) {
 // listDuringWrites pages through 10,000 carts while every tenth one keeps changing. Each unchanged cart must appear
 // exactly once.
 func listDuringWrites(t *testing.T, db Database) {
-	s := openLister(t, db)
-	carts := 10_000 // not testutil.Size: other modules run this suite without cartd's build tags
+	s := open(t, db)
+	carts := 10_000
 	if testing.Short() || testutil.Race {
 		carts = 1000
 	}

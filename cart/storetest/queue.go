@@ -10,12 +10,11 @@ import (
 	"cartd/cart/store"
 )
 
-// queueTest is a store with review queues, which a test can crash.
+// queueTest is a store that a test can crash.
 type queueTest struct {
 	*testing.T
 	db    Database
 	store store.Store
-	store.ReviewQueues
 }
 
 func newQueueTest(t *testing.T, db Database) *queueTest {
@@ -26,11 +25,6 @@ func newQueueTest(t *testing.T, db Database) *queueTest {
 
 func (q *queueTest) open() {
 	q.store = open(q.T, q.db)
-	var ok bool
-	q.ReviewQueues, ok = q.store.(store.ReviewQueues)
-	if !ok {
-		q.Skip("the store does not implement store.ReviewQueues")
-	}
 }
 
 // commit commits changes and crashes.
@@ -46,7 +40,7 @@ func (q *queueTest) want(queue store.Queue, want ...rules.ID) (entries []store.Q
 	q.Helper()
 	var got []rules.ID
 	for after, more := int64(0), true; more; {
-		page, err := q.Queued(q.Context(), queue, after, 2)
+		page, err := q.store.Queued(q.Context(), queue, after, 2)
 		if err != nil {
 			q.Fatal(err)
 		}
@@ -66,7 +60,7 @@ func (q *queueTest) want(queue store.Queue, want ...rules.ID) (entries []store.Q
 
 func (q *queueTest) dequeue(queue store.Queue, entries []store.QueueEntry) {
 	q.Helper()
-	if err := q.Dequeue(q.Context(), queue, entries); err != nil {
+	if err := q.store.Dequeue(q.Context(), queue, entries); err != nil {
 		q.Fatal(err)
 	}
 }
@@ -130,10 +124,10 @@ func reviewQueuesOfBusyCarts(t *testing.T, db Database) {
 	}
 	customer, guest := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
 	snapshot(customer.beginCustomer(t, start, "apples"), guest.beginGuest(t, start, "figs"))
-	before := q.Enqueued(store.CustomerQueue)
+	before := q.store.Enqueued(store.CustomerQueue)
 	snapshot(customer.addAt(t, start, "pears"), guest.addAt(t, start, "pears"))
 	q.want(store.CustomerQueue, customer.id)
-	if now := q.Enqueued(store.CustomerQueue); before == 0 || now != before {
+	if now := q.store.Enqueued(store.CustomerQueue); before == 0 || now != before {
 		t.Errorf("Enqueued = %d after a new customer cart and %d after ordinary writes, want one positive number", before, now)
 	}
 	snapshot(login(t, customer, guest)...)
@@ -152,13 +146,13 @@ func reviewOfARange(t *testing.T, db Database) {
 	commit(t, q.store, login(t, customer, guest)...)
 	want := []rules.ID{customer.id, guest.id}
 	for range 2 {
-		if got, err := q.Reviewable(t.Context(), rules.ID{}, guest.id); err != nil || !slices.Equal(sortedIDs(got), want) {
+		if got, err := q.store.Reviewable(t.Context(), rules.ID{}, guest.id); err != nil || !slices.Equal(sortedIDs(got), want) {
 			t.Fatalf("Reviewable = %v, %v; want %v", got, err, want)
 		}
 		wantPurge(t, q.store, start.AddDate(-1, 0, 0), 0) // writes the snapshots
 	}
-	if err := q.Enqueue(t.Context(), store.ErasureQueue, want); err != nil || q.Enqueued(store.ErasureQueue) == 0 {
-		t.Fatalf("Enqueue = %v, and Enqueued = %d", err, q.Enqueued(store.ErasureQueue))
+	if err := q.store.Enqueue(t.Context(), store.ErasureQueue, want); err != nil || q.store.Enqueued(store.ErasureQueue) == 0 {
+		t.Fatalf("Enqueue = %v, and Enqueued = %d", err, q.store.Enqueued(store.ErasureQueue))
 	}
 	q.commit()
 	q.want(store.ErasureQueue, want...)

@@ -19,8 +19,7 @@ type countingStore struct {
 	loads atomic.Int64
 }
 
-func (s *countingStore) Unwrap() store.Store { return s.Store }
-func (s *countingStore) Close() error        { return nil }
+func (s *countingStore) Close() error { return nil }
 
 func (s *countingStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	s.loads.Add(1)
@@ -66,7 +65,7 @@ func startAfterACrash(t *testing.T, db Database) {
 	}
 	q.commit(changes...)
 	q.serve(key, func() bool {
-		entries, err := q.Queued(t.Context(), store.CustomerQueue, 0, 1)
+		entries, err := q.store.Queued(t.Context(), store.CustomerQueue, 0, 1)
 		return len(entries) == 0 && err == nil
 	})
 	stored := func(id rules.ID) *crdt.State {

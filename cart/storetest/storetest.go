@@ -72,7 +72,8 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"PurgePages", purgePages},
 		{"PurgeOfFragments", purgeOfFragments},
 		{"PurgeTimers", purgeTimers},
-		{"Leases", leases},
+		{"Scrub", scrub},
+		{"Bookmarks", bookmarks},
 		{"Versions", versions},
 		{"List", list},
 		{"ListDuringWrites", listDuringWrites},
@@ -200,10 +201,8 @@ func nothingStored(t *testing.T, db Database) {
 	s := open(t, db)
 	wantNone(t, s, rules.NewID())
 	commit(t, s)
-	if counter, ok := s.(store.ExpiryCounter); ok {
-		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start)); expired != 0 || all != 0 || err != nil {
-			t.Fatalf("expired: got %d of %d, %v", expired, all, err)
-		}
+	if expired, all, err := s.Expired(t.Context(), crdt.TimestampAt(start)); expired != 0 || all != 0 || err != nil {
+		t.Fatalf("expired: got %d of %d, %v", expired, all, err)
 	}
 	n, err := s.Purge(t.Context(), crdt.TimestampAt(start))
 	if n != 0 || err != nil {
@@ -533,10 +532,8 @@ func purge(t *testing.T, db Database) {
 
 	wantPurged := func(want int, before time.Time) {
 		t.Helper()
-		if counter, ok := s.(store.ExpiryCounter); ok {
-			if n, _, err := counter.Expired(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
-				t.Fatalf("expired: got %d, %v, want %d", n, err, want)
-			}
+		if n, _, err := s.Expired(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
+			t.Fatalf("expired: got %d, %v, want %d", n, err, want)
 		}
 		if n, err := s.Purge(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
 			t.Fatalf("purge: got %d, %v, want %d", n, err, want)
@@ -569,11 +566,9 @@ func purgePages(t *testing.T, db Database) {
 		changes = append(changes, a.expire(t, start.Add(time.Duration(i)*time.Minute)))
 	}
 	commit(t, s, changes...)
-	if counter, ok := s.(store.ExpiryCounter); ok {
-		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start.Add(carts/2*time.Minute))); err != nil ||
-			!near(expired, carts/2) || !near(all, carts) {
-			t.Fatalf("expired: got %d of %d, %v, want about %d of %d", expired, all, err, carts/2, carts)
-		}
+	if expired, all, err := s.Expired(t.Context(), crdt.TimestampAt(start.Add(carts/2*time.Minute))); err != nil ||
+		!near(expired, carts/2) || !near(all, carts) {
+		t.Fatalf("expired: got %d of %d, %v, want about %d of %d", expired, all, err, carts/2, carts)
 	}
 	if n, err := s.Purge(t.Context(), crdt.TimestampAt(start.Add((carts-1)*time.Minute))); n != carts-1 || err != nil {
 		t.Fatalf("purge: got %d, %v, want %d", n, err, carts-1)
@@ -861,10 +856,8 @@ func canceledContext(t *testing.T, db Database) {
 	if _, err := s.Purge(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
 		t.Fatalf("purge: got %v, want %v", err, context.Canceled)
 	}
-	if counter, ok := s.(store.ExpiryCounter); ok {
-		if _, _, err := counter.Expired(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
-			t.Fatalf("expired: got %v, want %v", err, context.Canceled)
-		}
+	if _, _, err := s.Expired(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
+		t.Fatalf("expired: got %v, want %v", err, context.Canceled)
 	}
 	if _, err := s.Versions(ctx, rules.ID{}, rules.LastID, 1); !errors.Is(err, context.Canceled) {
 		t.Fatalf("versions: got %v, want %v", err, context.Canceled)
@@ -923,10 +916,8 @@ func closed(t *testing.T, db Database) {
 	if _, err := s.Versions(t.Context(), rules.ID{}, rules.LastID, 1); err == nil {
 		t.Fatal("Versions succeeded on a closed store")
 	}
-	if counter, ok := s.(store.ExpiryCounter); ok {
-		if _, _, err := counter.Expired(t.Context(), 0); err == nil {
-			t.Fatal("Expired succeeded on a closed store")
-		}
+	if _, _, err := s.Expired(t.Context(), 0); err == nil {
+		t.Fatal("Expired succeeded on a closed store")
 	}
 	if _, err := s.Purge(t.Context(), 0); err == nil {
 		t.Fatal("Purge succeeded on a closed store")

@@ -80,24 +80,19 @@ func (s *storage) close() error {
 var errDead = errors.New("the process was killed")
 
 // killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
+// The methods that only a shared store has need no wrapper, because a kill also cuts the connections to the database.
 type killableStore struct {
 	store.Store
-	timers store.PurgeTimerStore
-	dead   atomic.Bool
+	dead atomic.Bool
 
 	node    string
 	history *history.Recorder // sees each load and commit
 }
 
-var _ store.PurgeTimerStore = (*killableStore)(nil)
-
 func (m *killableStore) wrap(s store.Store) store.Store {
-	m.Store, m.timers = s, s.(store.PurgeTimerStore) // both of cartd's stores implement it
+	m.Store = s
 	return m
 }
-
-// Unwrap returns the wrapped store, so that [store.As] can find its capabilities.
-func (m *killableStore) Unwrap() store.Store { return m.Store }
 
 // Commit commits the changes, or fails permanently if the process has been killed.
 func (m *killableStore) Commit(ctx context.Context, changes []store.Change) error {
@@ -120,15 +115,10 @@ func (m *killableStore) Load(ctx context.Context, id rules.ID) (*crdt.State, err
 	return state, err
 }
 
-// PurgeTimers reads from the wrapped store. It completes [store.PurgeTimerStore].
-func (m *killableStore) PurgeTimers(ctx context.Context) ([]byte, error) {
-	return m.timers.PurgeTimers(ctx)
-}
-
 // PutPurgeTimers fails if the process has been killed, because the service also saves its timers while it stops.
 func (m *killableStore) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	if m.dead.Load() {
 		return errDead
 	}
-	return m.timers.PutPurgeTimers(ctx, timers)
+	return m.Store.PutPurgeTimers(ctx, timers)
 }

@@ -204,7 +204,6 @@ func (c *Config) usesDataDir() bool { return c.DatabaseURL == "" || c.HasDataDir
 func (c *Config) HasCustomerKey() bool { return c.Customers.Key != nil || c.Cluster.Keys == nil }
 
 // Hooks lets the demo and tests replace a node's network and scheduler, and wrap its parts. Each field may be nil.
-// A store wrapper should implement [store.Wrapper], or it hides the capabilities of the store.
 type Hooks struct {
 	Network    gossip.Network
 	Store      func(store.Store) store.Store

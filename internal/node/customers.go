@@ -9,7 +9,6 @@ import (
 	"cartd/api"
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/customerkey"
 	"cartd/internal/node/reload"
@@ -88,11 +87,9 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
-	if db, ok := store.As[store.Lister](n.store); ok {
-		settled := guard.Inspect(ctx, db)
-		if !settled {
-			n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, db) })
-		}
+	settled := guard.Inspect(ctx, n.store)
+	if !settled {
+		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, n.store) })
 	}
 	if n.region != nil {
 		n.background(func(ctx context.Context) { guard.Follow(ctx, n.service.UsedCustomerKey) })

@@ -21,8 +21,8 @@ func (n *Node) startService(ctx context.Context) error {
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
 	o.KeepPrices = c.KeepPrices
 	o.AuditRate, o.FullIndex = cmp.Or(c.AuditRate, -1), c.FullIndex
-	if c.DatabaseURL != "" {
-		o.Shared, o.DatabaseLag = true, c.DatabaseLag
+	if n.database != nil {
+		o.Shared, o.DatabaseLag = n.database, c.DatabaseLag
 	}
 	keys, err := n.ticketKeys()
 	if err != nil {

@@ -14,20 +14,9 @@ import (
 	"cartd/crdt"
 )
 
-// logStore adds a change log to a store. Like the PostgreSQL store, it leaves positions and trimming to package logpos.
-type logStore struct {
-	*simStore
-	inner store.Store
-}
+// Like the PostgreSQL store, a simStore leaves the positions and the trimming of its change log to package logpos.
 
-var _ store.ChangeLog = logStore{}
-
-func (s logStore) Unwrap() store.Store { return s.inner }
-
-// Incarnation identifies the server that last responded to this process.
-func (s logStore) Incarnation() int64 { return s.connected }
-
-func (s logStore) EnableLog() { s.logs = true }
+func (s *simStore) EnableLog() { s.logs = true }
 
 // appendLog logs the current versions of carts as the work of a transaction.
 func (d *database) appendLog(x transaction, ids []rules.ID) {
@@ -79,12 +68,12 @@ func (d *database) view() logpos.View {
 	return v
 }
 
-func (s logStore) Changes(_ context.Context, after store.LogPosition, limit int) (store.LogPage, error) {
+func (s *simStore) Changes(_ context.Context, after store.LogPosition, limit int) (store.LogPage, error) {
 	w := s.world
 	if w.plan.smallPages {
 		limit = 1
 	}
-	return query(s.simStore, func() store.LogPage {
+	return query(s, func() store.LogPage {
 		v, p, log := s.view(), logpos.DecodePosition(after), s.records().log
 		var unseen []logpos.Row
 		for _, row := range log {
@@ -119,8 +108,8 @@ func (w *world) labels(versions []store.StoredVersion) (list string) {
 }
 
 // Erasures returns all erasures in a single page.
-func (s logStore) Erasures(context.Context, store.LogPosition, int) ([]rules.ID, store.LogPosition, error) {
-	ids, err := query(s.simStore, func() (ids []rules.ID) {
+func (s *simStore) Erasures(context.Context, store.LogPosition, int) ([]rules.ID, store.LogPosition, error) {
+	ids, err := query(s, func() (ids []rules.ID) {
 		for _, e := range s.records().erasures {
 			if s.world.now-e.at <= store.ErasureLogAge {
 				ids = append(ids, e.id)
@@ -131,8 +120,15 @@ func (s logStore) Erasures(context.Context, store.LogPosition, int) ([]rules.ID,
 	return ids, nil, err
 }
 
-func (s logStore) TrimLog(_ context.Context, age time.Duration) error {
+func (s *simStore) TrimLog(_ context.Context, age time.Duration) error {
 	return s.write("trim", func(transaction) { s.trim(age) })
+}
+
+func (s *simStore) DropLog(context.Context) error {
+	return s.write("drop", func(transaction) {
+		s.world.trace("%s drops the log of %s", s.node.name(), s.name)
+		s.update(func(r *records) { r.header, r.log = logpos.Header{}, nil })
+	})
 }
 
 // trim deletes the rows of the log that are older than age.
@@ -168,12 +164,12 @@ func (d *database) trim(age time.Duration) {
 	}
 }
 
-func (s logStore) VersionsOf(_ context.Context, ids []rules.ID) ([]store.StoredVersion, error) {
-	return query(s.simStore, func() []store.StoredVersion { return s.versionsOf(ids) })
+func (s *simStore) VersionsOf(_ context.Context, ids []rules.ID) ([]store.StoredVersion, error) {
+	return query(s, func() []store.StoredVersion { return s.versionsOf(ids) })
 }
 
-func (s logStore) States(_ context.Context, ids []rules.ID, maxBytes int) ([]*crdt.State, error) {
-	return query(s.simStore, func() (states []*crdt.State) {
+func (s *simStore) States(_ context.Context, ids []rules.ID, maxBytes int) ([]*crdt.State, error) {
+	return query(s, func() (states []*crdt.State) {
 		for _, id := range ids {
 			state, _ := s.last(id).load() // a cart that cannot be loaded has no state
 			states = append(states, state)
@@ -188,13 +184,13 @@ func (s logStore) States(_ context.Context, ids []rules.ID, maxBytes int) ([]*cr
 	})
 }
 
-func (s logStore) Bookmark(_ context.Context, name string) (store.Bookmark, error) {
-	return query(s.simStore, func() store.Bookmark {
+func (s *simStore) Bookmark(_ context.Context, name string) (store.Bookmark, error) {
+	return query(s, func() store.Bookmark {
 		return store.Bookmark{Name: name, Value: slices.Clone(s.records().bookmarks[name]), Server: s.files}
 	})
 }
 
-func (s logStore) SwapBookmark(_ context.Context, old store.Bookmark, value []byte) (_ store.Bookmark, swapped bool, _ error) {
+func (s *simStore) SwapBookmark(_ context.Context, old store.Bookmark, value []byte) (_ store.Bookmark, swapped bool, _ error) {
 	next := store.Bookmark{Name: old.Name, Value: slices.Clone(value), Server: old.Server}
 	err := s.write("bookmark", func(transaction) {
 		swapped = s.files == old.Server && bytes.Equal(s.records().bookmarks[old.Name], old.Value)

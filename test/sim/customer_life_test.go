@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"slices"
 	"testing"
@@ -10,7 +8,6 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/internal/testutil"
 )
 
@@ -134,10 +131,14 @@ func (w *world) audit(after string) {
 
 const day = 24 * time.Hour
 
-// skip stops all processes, advances the time by d, and starts them again.
+// skip stops all processes, advances the time by d, and starts them again. It deletes the purge's timers, which would show
+// that no process has watched the clock meanwhile, and so keep that time from counting.
 func (w *world) skip(d time.Duration) {
 	w.haltRegions(w.regions...)
 	w.now += d
+	for _, db := range w.databases() {
+		db.notes.Timers = nil
+	}
 	for _, r := range w.regions {
 		w.bootRegion(r)
 	}
@@ -265,23 +266,4 @@ func (w *world) partitionForMonths() {
 	w.purgeSoon()
 	w.network.severed = [maxRegions][maxRegions]bool{}
 	w.audit("a partition of several months")
-}
-
-// listing is a store that implements store.Lister.
-type listing struct{ *simStore }
-
-// List returns all carts of the requested kind in a single page.
-func (s listing) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
-	if err := s.oneWay(s.world.now); err != nil {
-		return nil, nil, err
-	}
-	for id := range s.rows {
-		if state := s.last(id).state; state != nil && rules.KindOf(state) == q.Kind {
-			carts = append(carts, store.Listed{ID: id, State: state})
-		}
-	}
-	slices.SortFunc(carts, func(a, b store.Listed) int {
-		return cmp.Or(cmp.Compare(a.State.Lifetime.Updated, b.State.Lifetime.Updated), bytes.Compare(a.ID[:], b.ID[:]))
-	})
-	return carts, nil, nil
 }

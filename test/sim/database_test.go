@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
@@ -33,6 +34,10 @@ type database struct {
 	written     time.Duration // time of the last commit
 	incarnation int64         // starts at 1 and is incremented by each failover or restart
 
+	// notes has what the simulation does not model: the purge's timers and the lease. They take no time, and a failover
+	// does not take them back.
+	notes *memstore.Database
+
 	transactions transactions
 	history      []records // oldest first
 	files        int64     // changes whenever the server restarts or the tables are replaced
@@ -47,6 +52,7 @@ type row struct {
 
 func newDatabase(w *world, name string) *database {
 	d := &database{world: w, name: name, rows: make(map[rules.ID][]row), latency: time.Millisecond, history: []records{{}}}
+	d.notes = memstore.NewDatabase()
 	d.restart()
 	return d
 }
@@ -103,14 +109,28 @@ func (d *database) join(c store.Change) {
 	d.world.check.state(c.ID, state, d.name)
 }
 
-// simStore is one process's connection to a database. It implements store.Store.
+// simStore is one process's connection to a database. It models every method that involves carts, the change log or
+// the server. The others are those of a store on the database's notes.
 type simStore struct {
+	*memstore.Store
 	*database
 	node      *node
 	connected int64 // incarnation of the server that last responded
 
-	logs, queues bool // its commits write the change log, and the review queues
-	enqueued     [store.Queues]int64
+	logs     bool // its commits write the change log
+	enqueued [store.Queues]int64
+}
+
+// connect returns a connection for a new process.
+func (d *database) connect(n *node) *simStore {
+	s := &simStore{Store: d.notes.Open(), database: d, node: n}
+	s.Before = func(context.Context, string) error {
+		if n.dead {
+			return errGone
+		}
+		return nil
+	}
+	return s
 }
 
 // commit joins the changes. It logs and enqueues the carts whose stored state changes.
@@ -124,9 +144,7 @@ func (s *simStore) commit(x transaction, changes []store.Change) {
 			continue
 		}
 		written = append(written, c.ID)
-		if s.queues {
-			s.enqueue(store.Reviews(c.ID, before, after))
-		}
+		s.enqueue(store.Reviews(c.ID, before, after))
 	}
 	if s.logs {
 		s.appendLog(x, written)
@@ -302,10 +320,11 @@ func (s *simStore) Expired(_ context.Context, before crdt.Timestamp) (expired, a
 	return len(s.expired(before)), len(s.rows), nil
 }
 
-// server is a shared store, which runs on its own machine and has its own clock.
-type server struct{ *simStore }
+// Incarnation identifies the server that last responded to this process.
+func (s *simStore) Incarnation() int64 { return s.connected }
 
-func (s server) Time(context.Context) (time.Time, error) {
+// Time reads the clock of a shared database, which runs on its own machine.
+func (s *simStore) Time(context.Context) (time.Time, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return time.Time{}, err
 	}
@@ -323,5 +342,25 @@ func (s *simStore) Versions(_ context.Context, after, last rules.ID, limit int) 
 	return versions[:min(limit, len(versions))], nil
 }
 
-// Close does nothing.
-func (s *simStore) Close() error { return nil }
+// Incomplete returns the sorted ids of the carts that have only fragments.
+func (s *simStore) Incomplete() (ids []rules.ID) {
+	for id := range s.rows {
+		if r := s.last(id); r.state == nil && len(r.fragments) > 0 {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
+	return ids
+}
+
+// List returns a page of the stored states, ignoring fragments.
+func (s *simStore) List(_ context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
+	if err := s.oneWay(s.world.now); err != nil {
+		return nil, nil, err
+	}
+	states := make(map[rules.ID]*crdt.State)
+	for id := range s.rows {
+		states[id] = s.last(id).state
+	}
+	return memstore.Page(states, q)
+}

@@ -27,8 +27,8 @@
 //     primary may not list. Nodes read from it during outages. It is promoted under load and again after the last
 //     write, sometimes after a rolling restart.
 //   - In most runs, the shared databases have a change log. Other applications keep transactions open, servers restart,
-//     and logs are trimmed before their readers have caught up. In the other runs, no store has a log, or one region's
-//     does not, or a rolling deploy adds or removes it. The audit runs in only a sixth of the runs, because it would hide
+//     and logs are trimmed before their readers have caught up. In the other runs, no node uses the log, or one
+//     region's do not, or a rolling deploy changes that. The audit runs in only a sixth of the runs, because it would hide
 //     faults of the pull and the review queues.
 //   - In a quarter of the runs, clocks are wrong. One machine's clock steps by up to two months for a few seconds, or
 //     is wrong when its process starts. All clocks of a region run hours ahead or weeks behind and are then corrected,
@@ -145,7 +145,7 @@
 //	REGIONS=2            use at least that many regions; 1 means exactly one
 //	NODES=30             use one region that starts with that many nodes
 //	FILES=1              use one region in which each node has a local store
-//	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch;
+//	LOG=none             choose the processes that use the change log: all, none, mixed or switch;
 //	                     all also rules out local stores, unless FILES is set
 //	FAULT='restart all'  inject that fault often: a name in faults, or resize, large carts, start off, purge,
 //	                     fail over, regions=2, silent writes, scale in, long outage, low memory, boot long ago,

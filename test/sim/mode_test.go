@@ -10,15 +10,15 @@ import (
 	"cartd/crdt"
 )
 
-// logUse says which processes have a store with review queues and, if it is shared, a change log. The values are those
-// of the variable LOG.
+// logUse says which processes use the change log of a shared store. The others run as with --full-index. The values are
+// those of the variable LOG.
 type logUse string
 
 const (
 	logAll    logUse = "all"
 	logNone   logUse = "none"
 	logMixed  logUse = "mixed"  // all except those of the last region
-	logSwitch logUse = "switch" // rolling deploys add and remove both, like an upgrade and its rollback
+	logSwitch logUse = "switch" // a rolling deploy adds or removes --full-index
 )
 
 // drawLogUse completes the plan. The choice is not random, so that the few seeds of a default run cover all cases.
@@ -45,7 +45,7 @@ func (w *world) drawLogUse() {
 	p.smallPages = p.logs != logNone && w.rand.IntN(4) == 0
 }
 
-// hasLog reports whether a process that starts now in r gets a store with queues and a log.
+// hasLog reports whether a process that starts now in r uses the log of a shared store.
 func (w *world) hasLog(r *region) bool {
 	return w.deploysLog && (w.plan.logs != logMixed || r.number < len(w.regions)-1)
 }

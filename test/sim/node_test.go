@@ -156,26 +156,18 @@ func (w *world) boot(m *machine) {
 	if m.file != nil {
 		db = m.file
 	}
-	n.store = &simStore{database: db, node: n}
-	kept := store.Store(n.store)
-	if m.file == nil {
-		kept = server{n.store}
-	}
-	if w.plan.lag > 0 {
-		kept = primary{server{n.store}}
-	}
-	if w.customers != nil {
-		kept = listing{n.store}
-	}
-	n.store.queues = w.hasLog(m.region)
-	if n.store.queues {
-		kept = queueStore{n.store, kept}
-	}
-	if logCarts != nil {
-		kept = logStore{n.store, kept}
+	n.store = db.connect(n)
+	var shared store.Shared
+	switch {
+	case m.file != nil:
+	case w.plan.lag > 0:
+		shared = primary{n.store}
+	default:
+		shared = n.store
 	}
 	n.service = cart.New(cart.Options{
-		Store: kept, Shared: m.file == nil, Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
+		Store: n.store, Shared: shared, FullIndex: logCarts == nil,
+		Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
 		DatabaseLag: w.plan.lag, AuditRate: w.plan.auditRate, Logger: slog.New(dropWatcher{slog.DiscardHandler, n}),
 		Wire: n.core.Wire, ContextSize: w.plan.contextSize, CustomerKey: func() (*rules.CustomerKey, error) { return &customerKey, nil },
@@ -191,7 +183,7 @@ func (w *world) boot(m *machine) {
 	}
 	n.tick()
 	if m.file == nil && w.customers == nil {
-		w.start(n, n.name()+" witness", func() { n.witness(server{n.store}) })
+		w.start(n, n.name()+" witness", n.witness)
 	}
 	for _, l := range n.pools() {
 		l.joinOthers()
@@ -251,9 +243,9 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 const witnessEvery = 5 * time.Second
 
 // witness periodically passes the database's time to the Core, until the process dies.
-func (n *node) witness(db server) {
+func (n *node) witness() {
 	for !n.dead {
-		if clock, err := db.Time(n.running); err == nil {
+		if clock, err := n.store.Time(n.running); err == nil {
 			n.core.Witness(clock)
 			n.witnessed = true
 		}

@@ -10,16 +10,6 @@ import (
 	"cartd/cart/store"
 )
 
-// queueStore adds review queues to a store.
-type queueStore struct {
-	*simStore
-	inner store.Store
-}
-
-var _ store.ReviewQueues = queueStore{}
-
-func (s queueStore) Unwrap() store.Store { return s.inner }
-
 // enqueue adds an entry for each review. Keys are random, because they have no particular order.
 func (d *database) enqueue(reviews []store.Review) {
 	for _, review := range reviews {
@@ -39,15 +29,15 @@ func (s *simStore) enqueue(reviews []store.Review) {
 	}
 }
 
-func (s queueStore) Queued(_ context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
-	return query(s.simStore, func() []store.QueueEntry {
+func (s *simStore) Queued(_ context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
+	return query(s, func() []store.QueueEntry {
 		entries := slices.DeleteFunc(slices.Clone(s.records().queues[q]), func(e store.QueueEntry) bool { return e.Key <= after })
 		slices.SortFunc(entries, func(a, b store.QueueEntry) int { return cmp.Compare(a.Key, b.Key) })
 		return entries[:min(limit, len(entries))]
 	})
 }
 
-func (s queueStore) Enqueue(_ context.Context, q store.Queue, ids []rules.ID) error {
+func (s *simStore) Enqueue(_ context.Context, q store.Queue, ids []rules.ID) error {
 	var reviews []store.Review
 	for _, id := range ids {
 		reviews = append(reviews, store.Review{Queue: q, ID: id})
@@ -55,7 +45,7 @@ func (s queueStore) Enqueue(_ context.Context, q store.Queue, ids []rules.ID) er
 	return s.write("enqueue", func(transaction) { s.enqueue(reviews) })
 }
 
-func (s queueStore) Dequeue(_ context.Context, q store.Queue, entries []store.QueueEntry) error {
+func (s *simStore) Dequeue(_ context.Context, q store.Queue, entries []store.QueueEntry) error {
 	entries = slices.Clone(entries)
 	return s.write("dequeue", func(transaction) {
 		for _, e := range entries {
@@ -67,11 +57,11 @@ func (s queueStore) Dequeue(_ context.Context, q store.Queue, entries []store.Qu
 	})
 }
 
-func (s queueStore) Enqueued(q store.Queue) int64 { return s.enqueued[q] }
+func (s *simStore) Enqueued(q store.Queue) int64 { return s.enqueued[q] }
 
 // Reviewable returns all stored carts in the range.
-func (s queueStore) Reviewable(_ context.Context, after, last rules.ID) ([]rules.ID, error) {
-	return query(s.simStore, func() []rules.ID { return s.between(after, last) })
+func (s *simStore) Reviewable(_ context.Context, after, last rules.ID) ([]rules.ID, error) {
+	return query(s, func() []rules.ID { return s.between(after, last) })
 }
 
 // between returns the sorted ids in (after, last] of the carts that have a stored state.

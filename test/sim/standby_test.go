@@ -49,11 +49,8 @@ func (d *database) received() time.Duration {
 // guarantee excludes. The margin covers commits that are still in flight.
 func (d *database) catchUp() { d.standby.floor = d.world.now + 2*lateCommitWindow }
 
-// primary is a server that has a standby.
-type primary struct{ server }
-
-// Incarnation identifies the server that last responded to this process.
-func (p primary) Incarnation() int64 { return p.connected }
+// primary is a connection to a database that has a standby.
+type primary struct{ *simStore }
 
 // Replication reports the standby's position, if the primary lists it.
 func (p primary) Replication(context.Context) (store.Replication, error) {

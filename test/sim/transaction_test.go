@@ -8,6 +8,7 @@ import (
 	"cartd/cart/postgres/logpos"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 )
 
 // records is what a database keeps beside its carts. Its slices and maps are replaced instead of modified, so a copy is
@@ -104,6 +105,7 @@ func (d *database) backUp() *backup {
 // restore replaces the whole database with a backup. No process may be running.
 func (d *database) restore(b *backup) {
 	d.rows, d.history = b.rows, []records{b.records}
+	d.notes = memstore.NewDatabase()
 	if d.logged() {
 		d.reopen()
 	}

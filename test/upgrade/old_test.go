@@ -80,7 +80,7 @@ func ageCart(t testing.TB, url string) (path, held string) {
 		if restarts == heldSince { // a line accepts only 2,000 consecutive adds
 			q.Steps[0].Command = rules.Set{Line: tee, Quantity: heldSince}
 		}
-		s := cart.New(cart.Options{Store: keptOpen{db}, Shared: true})
+		s := cart.New(cart.Options{Store: keptOpen{db}})
 		if restarts == 0 {
 			q.Cart, _, result, err = s.Create(ctx, q.Access, "EUR", nil, store.Database)
 		} else {

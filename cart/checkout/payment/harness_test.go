@@ -19,7 +19,7 @@ import (
 	"cartd/cart/hold"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
+	"cartd/cart/storetest/memstore"
 	"cartd/internal/testutil"
 )
 
@@ -54,7 +54,7 @@ type world struct {
 func newWorld(t *testing.T, ttl time.Duration) *world {
 	w := &world{t: t, began: time.Now(), ttl: ttl, dir: t.TempDir(), provider: newProvider(), route: prompt}
 	w.ledger = must(sqlite.Open(t.Context(), w.dir, sqlledger.Options{}))
-	w.carts = cart.New(cart.Options{Store: new(memoryStore), Catalogue: w.products.Load})
+	w.carts = cart.New(cart.Options{Store: memstore.New(), Catalogue: w.products.Load})
 	w.staff = checkout.New(checkout.Options{Carts: skewedCarts{w.carts, w, clock{}}, Ledger: w.ledger, TTL: ttl})
 	t.Cleanup(func() {
 		w.killAll()
@@ -190,27 +190,3 @@ func must[T any](value T, err error) T {
 	}
 	return value
 }
-
-// memoryStore is the smallest store.Store.
-type memoryStore struct{ states sync.Map }
-
-func (s *memoryStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
-	if state, ok := s.states.Load(id); ok {
-		return state.(*crdt.State), nil
-	}
-	return nil, rules.ErrNotFound
-}
-
-func (s *memoryStore) Commit(_ context.Context, changes []store.Change) error {
-	for _, c := range changes {
-		s.states.Store(c.ID, c.State)
-	}
-	return nil
-}
-
-func (*memoryStore) Versions(context.Context, rules.ID, rules.ID, int) ([]store.StoredVersion, error) {
-	return nil, nil
-}
-
-func (*memoryStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
-func (*memoryStore) Close() error                                       { return nil }

@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -23,7 +22,7 @@ const DefaultRate = 250
 // Options configure an [Auditor].
 type Options struct {
 	Store     store.Store
-	Bookmarks store.Bookmarker // if nil, there is no audit
+	Bookmarks store.Bookmarker
 	Tasks     *sched.Group
 	Clock     *clock.Clock
 	Logger    *slog.Logger
@@ -91,14 +90,9 @@ type Auditor struct {
 // New returns an Auditor. It audits nothing until [Auditor.Run] is called.
 func New(o Options) *Auditor { return &Auditor{o: o} }
 
-var errNoBookmarks = errors.New("the store cannot be audited, because it keeps no bookmarks")
-
 // Start makes the coordinator begin a pass in place of any unfinished one, and returns that pass. If rate is zero, the
 // coordinator chooses. Another node notices the pass within ten seconds, or when [Auditor.Wake] is called there.
 func (a *Auditor) Start(ctx context.Context, rate int) (Pass, error) {
-	if a.o.Bookmarks == nil {
-		return Pass{}, errNoBookmarks
-	}
 	for ctx.Err() == nil {
 		mark, err := a.o.Bookmarks.Bookmark(ctx, bookmarkName)
 		if err != nil {
@@ -129,7 +123,7 @@ func (a *Auditor) Refresh(ctx context.Context) error {
 	a.mu.Lock()
 	current := a.running
 	a.mu.Unlock()
-	if current || a.o.Bookmarks == nil {
+	if current {
 		return nil
 	}
 	mark, err := a.o.Bookmarks.Bookmark(ctx, bookmarkName)

@@ -49,9 +49,6 @@ type loop struct {
 
 // Run audits whenever this node is the coordinator and a pass is due. It returns when the task group stops.
 func (a *Auditor) Run() {
-	if a.o.Bookmarks == nil {
-		return
-	}
 	l := loop{Auditor: a, walker: walker{o: &a.o}, savedAt: a.o.Clock.Elapsed(), upgraded: a.o.Clock.Elapsed()}
 	wake, delay := a.wake.Next(), startDelay
 	if a.changed.Load() {

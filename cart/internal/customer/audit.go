@@ -23,12 +23,9 @@ type Audited struct {
 
 // Audit finds the work that the review queues lack, because an earlier release wrote the carts or the ledger was
 // restored. It enqueues those stored carts in (after, last] that may need a repair or an erasure, and the tombstones
-// among versions. It does nothing if the store has no queues.
+// among versions.
 func (m *Manager) Audit(ctx context.Context, after, last rules.ID, versions []store.StoredVersion) (result Audited, _ error) {
-	if m.o.Queues == nil {
-		return result, nil
-	}
-	candidates, err := m.o.Queues.Reviewable(ctx, after, last)
+	candidates, err := m.o.Store.Reviewable(ctx, after, last)
 	if err != nil {
 		return result, err
 	}
@@ -50,7 +47,7 @@ func (m *Manager) Audit(ctx context.Context, after, last rules.ID, versions []st
 		if len(ids) == 0 {
 			continue
 		}
-		if err := m.o.Queues.Enqueue(ctx, store.Queue(q), ids); err != nil {
+		if err := m.o.Store.Enqueue(ctx, store.Queue(q), ids); err != nil {
 			return result, err
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,15 +17,15 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// memoryCarts is a Carts, a Loader and a store.Lister that keeps states in a map.
+// memoryCarts is a Carts that writes directly to the database of a store.
 type memoryCarts struct {
-	mu     sync.Mutex
-	states map[rules.ID]*crdt.State
+	db     *memstore.Store
 	rank   int
 	behind bool // not caught up with the other regions
 }
@@ -40,30 +39,23 @@ func editor() rules.Editor {
 }
 
 func (c *memoryCarts) get(id rules.ID) *crdt.State {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.states[id]
+	c.db.Lock()
+	defer c.db.Unlock()
+	return c.db.Carts[id]
 }
 
 func (c *memoryCarts) put(id rules.ID, state *crdt.State) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.states[id] = state
+	c.db.Lock()
+	defer c.db.Unlock()
+	c.db.Carts[id] = state
 }
 
 func (c *memoryCarts) Peek(_ context.Context, _ string, id rules.ID) (*crdt.State, error) {
 	return c.get(id), nil
 }
 
-func (c *memoryCarts) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
-	if state := c.get(id); state != nil {
-		return state, nil
-	}
-	return nil, rules.ErrNotFound
-}
-
 func (c *memoryCarts) Inspect(ctx context.Context, id rules.ID, _ string, _ *rules.Token, _ *rules.Context) (*crdt.State, error) {
-	return c.Load(ctx, id)
+	return c.db.Load(ctx, id)
 }
 
 func (c *memoryCarts) Amend(_ context.Context, id rules.ID, _ store.Durability, amend Amendment) (*crdt.State, store.Reached, error) {
@@ -109,17 +101,6 @@ func (c *memoryCarts) LoadMerged(_ context.Context, id rules.ID, loaded func()) 
 	return nil, nil
 }
 
-func (c *memoryCarts) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for id, state := range c.states {
-		if !state.Erased && rules.KindOf(state) == q.Kind {
-			carts = append(carts, store.Listed{ID: id, State: state})
-		}
-	}
-	return carts, nil, nil
-}
-
 func (c *memoryCarts) WatchMerged(rules.ID, *crdt.State) bool { return true }
 func (c *memoryCarts) HasFragments(rules.ID) bool             { return false }
 func (c *memoryCarts) Rank(rules.ID) int                      { return c.rank }
@@ -136,12 +117,13 @@ type shop struct {
 }
 
 func newShop(t *testing.T) shop {
-	carts, tasks := &memoryCarts{states: make(map[rules.ID]*crdt.State)}, sched.NewGroup(sched.Runtime{})
+	carts, tasks := &memoryCarts{db: memstore.New()}, sched.NewGroup(sched.Runtime{})
 	t.Cleanup(tasks.Stop)
 	return shop{New(Options{
-		Carts: carts, Store: carts, Lister: carts, SharedStore: true,
+		Carts: carts, Store: carts.db, SharedStore: true,
 		Clock: clock.New(nil, nil, nil), Tasks: tasks, Logger: slog.New(slog.DiscardHandler), Timeout: time.Second,
 		KnowsCluster: func() bool { return true },
+		Upgraded:     func() bool { return true },
 		Key:          func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	}), t, carts}
 }
@@ -180,6 +162,15 @@ func (s shop) logIn(guest rules.ID) rules.ID {
 	return result.Cart
 }
 
+// review adds a cart to the customer queue, and waits for the next pass. [Manager.Review] must be running.
+func (s shop) review(id rules.ID) {
+	s.t.Helper()
+	if err := s.carts.db.Enqueue(s.t.Context(), store.CustomerQueue, []rules.ID{id}); err != nil {
+		s.t.Fatal(err)
+	}
+	synctest.Sleep(2 * queueTick)
+}
+
 func (s shop) wantUnits(id rules.ID, want int64) {
 	s.t.Helper()
 	if got := (crdt.Event{}).Quantity(s.carts.get(id), "A"); got != want {
@@ -190,8 +181,8 @@ func (s shop) wantUnits(id rules.ID, want int64) {
 func TestMergeIsIdempotentAndExclusive(t *testing.T) {
 	s := newShop(t)
 	guest := s.newGuest(2)
-	if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest, DryRun: true}); err != nil || len(s.carts.states) != 1 {
-		t.Fatalf("a dry run returned %v and left %d carts, want nil and 1", err, len(s.carts.states))
+	if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest, DryRun: true}); err != nil || len(s.carts.db.Carts) != 1 {
+		t.Fatalf("a dry run returned %v and left %d carts, want nil and 1", err, len(s.carts.db.Carts))
 	}
 	s.logIn(guest)
 	s.wantUnits(s.logIn(guest), 2)
@@ -222,13 +213,14 @@ func TestReviewFindsLateWritesAndErasedTargets(t *testing.T) {
 		s := newShop(t)
 		guest := s.newGuest(1)
 		id := s.logIn(guest)
-		s.writeLate(guest, 4)
 		s.o.Tasks.Go(s.Review)
-		synctest.Sleep(time.Second)
+
+		s.writeLate(guest, 4)
+		s.review(guest)
 		s.wantUnits(id, 5)
 
 		s.carts.put(id, &crdt.State{Erased: true})
-		synctest.Sleep(reviewEvery)
+		s.review(guest)
 		if !s.carts.get(guest).Erased {
 			t.Error("the guest cart outlives its erased customer cart")
 		}

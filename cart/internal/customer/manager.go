@@ -57,20 +57,13 @@ type Carts interface {
 	Logged() <-chan struct{}
 }
 
-// Loader reads single carts from the store, bypassing the service's memory.
-type Loader interface {
-	Load(ctx context.Context, id rules.ID) (*crdt.State, error)
-}
-
 // Options configure a [Manager].
 type Options struct {
 	Carts        Carts
-	Store        Loader
-	Lister       store.Lister       // nil if the store cannot list carts; nothing is swept or fully reviewed then
-	Queues       store.ReviewQueues // nil if the store has none
-	Log          store.ChangeLog    // nil if the store has none; used only to read many carts at once
-	SharedStore  bool               // other nodes use the same store
-	PartialStore bool               // the store may lack carts that other nodes of the region have saved
+	Store        store.Store     // read directly, bypassing the service's memory; carts are written only through Carts
+	Log          store.ChangeLog // nil if the store has none; used only to read many carts at once
+	SharedStore  bool            // other nodes use the same store
+	PartialStore bool            // the store may lack carts that other nodes of the region have saved
 	Clock        *clock.Clock
 	Tasks        *sched.Group
 	Logger       *slog.Logger
@@ -79,7 +72,7 @@ type Options struct {
 	// KnowsCluster reports whether this node has heard from the other nodes and regions, and all of them can replicate with
 	// it. Until then, a customer's carts and erasures may be in a place that it does not know.
 	KnowsCluster func() bool
-	// Upgraded reports whether all nodes are believed to add to the review queues. It is required with Queues.
+	// Upgraded reports whether all nodes are believed to add to the review queues.
 	Upgraded func() bool
 	// Key returns the key for deriving cart ids. If it is nil, there are only guests.
 	Key func() (*rules.CustomerKey, error)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -55,7 +54,7 @@ func TestErasureOfAnUnknownCustomerWritesOneRow(t *testing.T) {
 	s := newShop(t)
 	s.erase()
 	s.erase()
-	if n := len(s.carts.states); n != 1 {
+	if n := len(s.carts.db.Carts); n != 1 {
 		t.Errorf("got %d rows, want 1", n)
 	}
 }
@@ -74,19 +73,20 @@ func TestErasureAfterOneWithoutMarker(t *testing.T) {
 func TestStraysAreErased(t *testing.T) {
 	for name, find := range map[string]func(shop, rules.ID){
 		"on arrival":  func(s shop, id rules.ID) { s.Appeared(id, s.carts.get(id)) },
-		"by a review": func(s shop, _ rules.ID) { s.o.Tasks.Go(s.Review) },
+		"by a review": func(s shop, id rules.ID) { s.review(id) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			here, there := newShop(t), newShop(t)
 			guest := there.newGuest(1)
 			stray := there.logIn(guest)
+			here.o.Tasks.Go(here.Review)
 			here.erase()
 			returned := here.logIn(here.newGuest(2))
 			here.carts.put(guest, there.carts.get(guest))
 			here.carts.put(stray, there.carts.get(stray))
 			find(here, stray)
 			find(here, returned)
-			synctest.Sleep(time.Second)
+			synctest.Sleep(2 * queueTick)
 			if !here.carts.get(stray).Erased || !here.carts.get(guest).Erased {
 				t.Errorf("%s: the cart from the other region or its guest cart was not erased", name)
 			}

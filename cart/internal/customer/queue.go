@@ -53,7 +53,7 @@ func (m *Manager) runQueue() {
 	var due, enqueued int64
 	var gained, logged <-chan struct{}
 	for pause := reviewPause; m.o.Tasks.Sleep(pause); {
-		count := m.o.Queues.Enqueued(store.CustomerQueue)
+		count := m.o.Store.Enqueued(store.CustomerQueue)
 		pause = queueTick
 		mayHaveNewEntries := count != enqueued || sched.Closed(gained) || sched.Closed(logged)
 		if m.o.Clock.Elapsed() < due && !mayHaveNewEntries {
@@ -169,11 +169,8 @@ func (m *Manager) reviewQueued(id rules.ID) error {
 	return m.carryOver(ctx, id, m.o.Clock.Moment().Show(state), want)
 }
 
-// QueuedErasures returns a page of [store.ErasureQueue]. It returns nothing if the store has no queues.
+// QueuedErasures returns a page of [store.ErasureQueue].
 func (m *Manager) QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error) {
-	if m.o.Queues == nil {
-		return nil, nil
-	}
 	m.queue.erasuresWanted.Store(true)
 	return m.queued(ctx, store.ErasureQueue, after, limit)
 }
@@ -205,7 +202,7 @@ func (m *Manager) discardErasures() {
 func (m *Manager) queued(ctx context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
 	ctx, cancel := m.scheduler().WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	return m.o.Queues.Queued(ctx, q, after, limit)
+	return m.o.Store.Queued(ctx, q, after, limit)
 }
 
 func (m *Manager) dequeue(ctx context.Context, q store.Queue, entries []store.QueueEntry) error {
@@ -214,5 +211,5 @@ func (m *Manager) dequeue(ctx context.Context, q store.Queue, entries []store.Qu
 	}
 	ctx, cancel := m.scheduler().WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	return m.o.Queues.Dequeue(ctx, q, entries)
+	return m.o.Store.Dequeue(ctx, q, entries)
 }

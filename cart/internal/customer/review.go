@@ -23,18 +23,14 @@ const (
 // Review does the work that the repair queue loses in a crash, or never learns of. It processes the store's review
 // queue, and runs full reviews while that does not suffice. It returns when the task group stops.
 func (m *Manager) Review() {
-	if m.o.Queues != nil {
-		m.o.Tasks.Go(m.runQueue)
-		m.o.Tasks.Go(m.discardErasures)
-		m.o.Tasks.Go(m.watchOldNodes)
-	}
-	if m.o.Lister != nil {
-		m.reviewFully()
-	}
+	m.o.Tasks.Go(m.runQueue)
+	m.o.Tasks.Go(m.discardErasures)
+	m.o.Tasks.Go(m.watchOldNodes)
+	m.reviewFully()
 }
 
-// QueuesSuffice reports whether the store has review queues, and all nodes add to them.
-func (m *Manager) QueuesSuffice() bool { return m.o.Queues != nil && !m.oldNodes.Load() }
+// QueuesSuffice reports whether all nodes add to the review queues.
+func (m *Manager) QueuesSuffice() bool { return !m.oldNodes.Load() }
 
 // watchOldNodes maintains m.oldNodes until the task group stops.
 func (m *Manager) watchOldNodes() {
@@ -98,7 +94,7 @@ func (m *Manager) reviewAll(kind rules.Kind, outdated <-chan struct{}) {
 func (m *Manager) reviewPage(q store.Query) (next *store.Position, err error) {
 	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), time.Minute)
 	defer cancel()
-	page, next, err := m.o.Lister.List(ctx, q)
+	page, next, err := m.o.Store.List(ctx, q)
 	for _, c := range page {
 		if q.Kind == rules.CustomerCart {
 			m.reviewCustomerCart(ctx, c)

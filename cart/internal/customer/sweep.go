@@ -19,7 +19,7 @@ const sweepPageSize = 200
 // as the current time, where gap is the time during which no process watched the clock. It stops early unless this node
 // is caught up with all regions, because a write that it has not seen would extend a cart's life.
 func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, guard clock.Safeguard) (swept int, err error) {
-	if m.o.Lister == nil || !m.o.KnowsCluster() {
+	if !m.o.KnowsCluster() {
 		return 0, nil
 	}
 	now = now.Add(-rules.TimeToSweep)
@@ -27,7 +27,7 @@ func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, g
 	q := store.Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPageSize}
 	for m.o.Carts.CaughtUp() {
 		var page []store.Listed
-		page, q.After, err = m.o.Lister.List(ctx, q)
+		page, q.After, err = m.o.Store.List(ctx, q)
 		if err != nil {
 			return swept, err
 		}
@@ -92,10 +92,7 @@ func (m *Manager) ReportsGuests() bool { return m.o.ForgettingGuests != nil }
 
 // Expired returns a page of the stored customer carts that have expired, like [store.Lister].
 func (m *Manager) Expired(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
-	if m.o.Lister == nil { // such a store never purges customer carts
-		return nil, nil, nil
-	}
 	now := m.o.Clock.Moment()
 	before := now.Add(now.Doubt - rules.CustomerTimeToLive)
-	return m.o.Lister.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: before, After: after, Limit: sweepPageSize})
+	return m.o.Store.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: before, After: after, Limit: sweepPageSize})
 }

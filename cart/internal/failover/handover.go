@@ -73,7 +73,7 @@ func (j *Job) logDrop(ctx context.Context) {
 
 // hasStandbys reports whether the database lists a standby.
 func (j *Job) hasStandbys() bool {
-	standbys := j.Store.Standbys
+	standbys := j.Store.Shared
 	if standbys == nil {
 		return false
 	}
@@ -84,7 +84,7 @@ func (j *Job) hasStandbys() bool {
 // awaitStandbys waits until all standbys have reached the primary's current position. It returns false after timeout,
 // if their position is unknown, or if the database may have been rolled back.
 func (j *Job) awaitStandbys(ctx context.Context, timeout time.Duration) bool {
-	standbys := j.Store.Standbys
+	standbys := j.Store.Shared
 	if standbys == nil {
 		return false
 	}

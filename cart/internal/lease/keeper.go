@@ -25,7 +25,7 @@ const (
 	retryInterval = 100 * time.Millisecond
 )
 
-// Store keeps the record. It is the part of store.LeaseStore that a Keeper uses.
+// Store keeps the record. It is the part of store.Leases that a Keeper uses.
 type Store interface {
 	Lease(ctx context.Context) ([]byte, error)
 	SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error)

@@ -49,7 +49,7 @@ type changesRequest struct {
 	limit int
 }
 
-// versionsRequest asks for the result of [store.Store.Versions].
+// versionsRequest asks for the result of [store.Carts.Versions].
 type versionsRequest struct {
 	after, last rules.ID
 	limit       int

@@ -58,15 +58,13 @@ const RoundTicks = 3600
 
 // Start continues the timers of the previous process.
 func (j *Job) Start() {
-	if j.Store.PurgeTimers != nil {
-		j.nextRound()
-		j.startSync()
-	}
+	j.nextRound()
+	j.startSync()
 }
 
 // Tick starts the work that is due at the tick now.
 func (j *Job) Tick(now int64) {
-	if j.Store.PurgeTimers != nil && now%SaveTimersTicks == 0 {
+	if now%SaveTimersTicks == 0 {
 		j.startSync()
 	}
 	if (now-j.Phase())%RoundTicks == 0 {
@@ -79,9 +77,7 @@ func (j *Job) Phase() int64 { return j.phase.Load() }
 
 // Stop saves the timers for the next process.
 func (j *Job) Stop() {
-	if j.Store.PurgeTimers != nil {
-		j.syncTimers(context.WithoutCancel(j.Tasks.Context()), lastTimersTimeout)
-	}
+	j.syncTimers(context.WithoutCancel(j.Tasks.Context()), lastTimersTimeout)
 }
 
 // An hourly purge normally deletes one hour's worth of carts. If it would delete more than one in largePurgeRatio, it
@@ -108,10 +104,7 @@ func (j *Job) Round() {
 		return
 	}
 	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-rules.TimeToPurge)) }
-	var expired, all int
-	if counter := j.Store.Expiry; counter != nil {
-		expired, all, err = counter.Expired(ctx, cutoff())
-	}
+	expired, all, err := j.Store.Expired(ctx, cutoff())
 	n := 0
 	if err == nil {
 		var may bool
@@ -167,7 +160,7 @@ func (j *Job) mayPurge(expired, all int, gap time.Duration) (time.Duration, bool
 }
 
 // agreedTime returns a time that has certainly passed, according to this node, a majority of the other nodes, and the
-// store if it has a clock. It returns an error if this node is outvoted, or if its clock was stepped since the last
+// store if it is shared. It returns an error if this node is outvoted, or if its clock was stepped since the last
 // call.
 func (j *Job) agreedTime(ctx context.Context) (time.Time, error) {
 	r, now := j.Clock.Read()
@@ -182,8 +175,8 @@ func (j *Job) agreedTime(ctx context.Context) (time.Time, error) {
 		return now, err
 	}
 	now = now.Add(r.Doubt)
-	if timekeeper := j.Store.Timekeeper; timekeeper != nil {
-		there, err := timekeeper.Time(ctx)
+	if j.Store.Shared != nil {
+		there, err := j.Store.Shared.Time(ctx)
 		if err != nil {
 			return now, err
 		}
@@ -216,10 +209,6 @@ func (j *Job) spareMisdated(ctx context.Context, now time.Time, periods []rules.
 // the uncorrected clock.
 func (j *Job) mayStoreMisdated(ctx context.Context, slow rules.SlowPeriod, uncorrected time.Time) bool {
 	due := uncorrected.Add(-rules.TimeToPurge)
-	lister := j.Store.Lister
-	if lister == nil {
-		return !slow.To.Time().Add(rules.TimeToLive).Before(due)
-	}
 	q := store.Query{
 		UpdatedAfter:  slow.From.Time().Add(-time.Millisecond),
 		UpdatedBefore: slow.To.Time().Add(time.Millisecond),
@@ -227,7 +216,7 @@ func (j *Job) mayStoreMisdated(ctx context.Context, slow rules.SlowPeriod, uncor
 		Limit:         1,
 	}
 	for _, q.Kind = range []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart} {
-		newest, _, err := lister.List(ctx, q)
+		newest, _, err := j.Store.List(ctx, q)
 		notDue := len(newest) > 0 && !newest[0].State.Lifetime.Expires.Time().Before(due)
 		if err != nil || notDue {
 			return true

@@ -18,11 +18,11 @@ const (
 )
 
 // RunScrubs scrubs the store periodically until the tasks stop, so that the contents of erased and purged carts
-// leave it within an hour. The store must be a [store.Scrubber].
+// leave it within an hour.
 func (j *Job) RunScrubs() {
 	failing := false
 	for wait := scrubSoon; j.Tasks.Sleep(wait); {
-		err := errors.Join(j.queryErasures(), j.Store.Scrubber.Scrub(j.Tasks.Context()))
+		err := errors.Join(j.queryErasures(), j.Store.Scrub(j.Tasks.Context()))
 		switch {
 		case j.Tasks.Stopping():
 		case err != nil && !failing:
@@ -47,10 +47,8 @@ func (j *Job) queryErasures() error {
 	if j.Mode != source.ClusterLocal || j.o.Carts.OwnsAll() {
 		return nil
 	}
-	if lister := j.Store.Incomplete; lister != nil {
-		for _, id := range lister.Incomplete() {
-			j.o.Carts.QueryErasure(id)
-		}
+	for _, id := range j.Store.Incomplete() {
+		j.o.Carts.QueryErasure(id)
 	}
 	for after := (rules.ID{}); ; {
 		page, err := j.Store.Versions(j.Tasks.Context(), after, rules.LastID, erasureQueryPage)

@@ -111,11 +111,11 @@ func (j *Job) saveTimers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return j.Store.PurgeTimers.PutPurgeTimers(ctx, encoded)
+	return j.Store.PutPurgeTimers(ctx, encoded)
 }
 
 func (j *Job) loadTimers(ctx context.Context) error {
-	encoded, err := j.Store.PurgeTimers.PurgeTimers(ctx)
+	encoded, err := j.Store.PurgeTimers(ctx)
 	if err != nil || encoded == nil {
 		return err
 	}

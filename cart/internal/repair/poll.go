@@ -26,7 +26,7 @@ const pollBatch = 1024
 
 func (j *Job) wakeFollowers() error {
 	for batch := range slices.Chunk(j.carts.Watched(), pollBatch) {
-		versions, err := j.Store.Leases.VersionsOf(j.Tasks.Context(), batch)
+		versions, err := j.Store.Shared.VersionsOf(j.Tasks.Context(), batch)
 		if err != nil {
 			return err
 		}

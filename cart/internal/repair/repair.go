@@ -64,7 +64,7 @@ func (j *Job) Run() {
 			newLogReader(j).run()
 			continue
 		}
-		if j.Mode == source.ClusterShared && j.Store.LogDropper != nil {
+		if j.Mode == source.ClusterShared {
 			j.Tasks.Go(j.dropLog)
 		}
 		(&scanner{Job: j}).run()

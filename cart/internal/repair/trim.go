@@ -1,11 +1,8 @@
 package repair
 
 import (
-	"context"
 	"encoding/json"
 	"time"
-
-	"cartd/cart/store"
 )
 
 const (
@@ -20,7 +17,7 @@ const (
 // dropLog deletes the change log, which is incomplete while some node writes without it. A region that is cut off
 // meanwhile then finds a gap, and compares all carts.
 func (j *Job) dropLog() {
-	for j.Store.LogDropper.DropLog(j.Tasks.Context()) != nil { // the scan reports an outage
+	for j.Store.Shared.DropLog(j.Tasks.Context()) != nil { // the scan reports an outage
 		if !j.Tasks.Sleep(logOutageAfter) {
 			return
 		}
@@ -56,20 +53,10 @@ func (j *Job) logAge() (time.Duration, error) {
 	return LocalLogAge, nil
 }
 
-// regionsNoteStore is a store in which a region records the remote regions that it knows. The note is a JSON object that
-// lists them under "others".
-type regionsNoteStore interface {
-	RegionsNote(ctx context.Context) ([]byte, error)
-}
-
 // standaloneLogAge returns the age that a region would choose for this store. The store may belong to one, whether or not
 // its nodes are running, and remote regions then still need the entries.
 func (j *Job) standaloneLogAge() (time.Duration, error) {
-	notes, ok := store.As[regionsNoteStore](j.Store.Store)
-	if !ok {
-		return LocalLogAge, nil
-	}
-	encoded, err := notes.RegionsNote(j.Tasks.Context())
+	encoded, err := j.Store.Log.RegionsNote(j.Tasks.Context())
 	if err != nil || encoded == nil {
 		return LocalLogAge, err
 	}

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
@@ -55,8 +56,8 @@ func TestPeerMayListADroppedReplicaOfThisNode(t *testing.T) {
 // A pending change is not abandoned while the database commits other carts.
 func TestWriteWaitsWhileTheDatabaseCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := &stubStore{gate: make(chan struct{})}
-		table := start(t, source.Options{Store: db, Shared: true, Replicator: newStubPeers(0)}, Options{})
+		db := &stubStore{Store: memstore.New(), gate: make(chan struct{})}
+		table := start(t, source.Options{Shared: db, Replicator: newStubPeers(0)}, Options{})
 		table.counters.lastCommit.Store(table.Clock.Elapsed() + int64(flush.GiveUpAfter)) // simulate commits of other carts
 		id := rules.NewID()
 		began := time.Now()

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
@@ -84,9 +85,9 @@ func TestChangeSurvivesEvictionBeforeTheLock(t *testing.T) {
 	for origin, change := range changes {
 		for removal, removeCart := range removals {
 			t.Run(origin+"/"+removal, func(t *testing.T) {
-				db := &stubStore{state: h.states[0], gate: make(chan struct{})}
+				db := &stubStore{Store: memstore.New(), state: h.states[0], gate: make(chan struct{})}
 				defer close(db.gate)
-				table := start(t, source.Options{Store: db, Shared: true, Replicator: newStubPeers(2)}, Options{})
+				table := start(t, source.Options{Shared: db, Replicator: newStubPeers(2)}, Options{})
 				old := insertClean(t, table, id, h.states[0])
 
 				whileWaitingFor(t, old, func() { change(t, table) }, func() { removeCart(table.shard(id), old) })

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 )
 
@@ -19,10 +20,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // Most behavior of a Table is tested through the Service, in package cart. The tests here need its unexported parts.
 
-// start returns a Table whose committer and flusher run until the test ends. The store defaults to a new stubStore.
+// start returns a Table whose committer and flusher run until the test ends. The store is env.Shared if that is set, and
+// defaults to a new stubStore.
 func start(t testing.TB, env source.Options, o Options) *Table {
-	if env.Store == nil {
-		env.Store = new(stubStore)
+	if env.Shared != nil {
+		env.Store = env.Shared
+	} else if env.Store == nil {
+		env.Store = newStubStore()
 	}
 	o.Observer = noObserver{}
 	table := New(source.NewEnv(env), o)
@@ -49,10 +53,12 @@ func (noObserver) NoteKeyUsed()                   {}
 
 // stubStore has the same state for every cart, and discards commits.
 type stubStore struct {
-	store.Store
+	*memstore.Store
 	state *crdt.State
 	gate  chan struct{} // if not nil, commits wait until it is closed
 }
+
+func newStubStore() *stubStore { return &stubStore{Store: memstore.New()} }
 
 func (s *stubStore) Load(context.Context, rules.ID) (*crdt.State, error) {
 	if s.state == nil {
@@ -76,7 +82,7 @@ type stubPeers struct {
 }
 
 func newStubPeers(linked int) *stubPeers {
-	standalone := source.NewEnv(source.Options{Store: new(stubStore)})
+	standalone := source.NewEnv(source.Options{Store: newStubStore()})
 	return &stubPeers{Replicator: standalone.Peers.Replicator, linked: linked}
 }
 

@@ -352,7 +352,7 @@ func (t *Table) isPurgedPart(id rules.ID, f *found) bool {
 	}
 
 	part := f.partial
-	if incomplete, ok := errors.AsType[source.IncompleteError](f.err); ok {
+	if incomplete, ok := errors.AsType[store.IncompleteError](f.err); ok {
 		part = &crdt.State{Lifetime: incomplete.Lifetime}
 	}
 	return part != nil && t.Clock.Moment().Purged(part)

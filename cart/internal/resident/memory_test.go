@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/internal/source"
 	"cartd/cart/rules"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
 	"cartd/internal/testutil"
@@ -86,7 +87,7 @@ func TestIdleCartsAreEvictedFirstAndInOrder(t *testing.T) {
 
 func TestCorruptIdleCartIsReloaded(t *testing.T) {
 	state := fiveLines(t)
-	table := start(t, source.Options{Store: &stubStore{state: state}}, Options{})
+	table := start(t, source.Options{Store: &stubStore{Store: memstore.New(), state: state}}, Options{})
 	id := rules.NewID()
 	insertIdle(t, table, id, state)
 	sh := table.shard(id)

@@ -12,7 +12,7 @@ import (
 
 func TestPulledChangesDoNotDisplaceRetainedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		table := start(t, source.Options{Shared: true, Replicator: newStubPeers(2)}, Options{DatabaseLag: time.Minute})
+		table := start(t, source.Options{Shared: newStubStore(), Replicator: newStubPeers(2)}, Options{DatabaseLag: time.Minute})
 		table.retention.limit = 10_000
 		x := newHistory(t, 2)
 		var written []rules.ID
@@ -62,7 +62,7 @@ func TestPulledChangesDoNotDisplaceRetainedWrites(t *testing.T) {
 
 func TestPulledChangesAreNotRetainedWithoutALag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		table := start(t, source.Options{Shared: true, Replicator: newStubPeers(2)}, Options{})
+		table := start(t, source.Options{Shared: newStubStore(), Replicator: newStubPeers(2)}, Options{})
 		table.RetainPulled(rules.NewID(), newHistory(t, 1).states[1])
 		if stats := table.Stats().Retained; stats != (Retained{}) {
 			t.Errorf("got %+v, want nothing", stats)

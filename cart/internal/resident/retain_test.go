@@ -16,7 +16,7 @@ import (
 func TestRetainedWithinALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		env := source.Options{Shared: true, Replicator: newStubPeers(2), Logger: slog.New(slog.NewTextHandler(&log, nil))}
+		env := source.Options{Shared: newStubStore(), Replicator: newStubPeers(2), Logger: slog.New(slog.NewTextHandler(&log, nil))}
 		table := start(t, env, Options{DatabaseLag: time.Minute})
 		table.retention.limit = 10_000
 		x := newHistory(t, 2)

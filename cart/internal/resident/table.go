@@ -28,7 +28,7 @@ type Observer interface {
 // Options configure a [Table]. The options of package cart with the same names describe them.
 type Options struct {
 	Observer    Observer
-	Lease       *lease.Keeper // nil unless this is a standalone node on a shared [store.LeaseStore]
+	Lease       *lease.Keeper // nil unless this is a standalone node on a shared store
 	Placed      bool
 	Memory      int64
 	DatabaseLag time.Duration

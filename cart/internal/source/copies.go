@@ -73,13 +73,6 @@ func withResult(done func(lookup.Result)) func(payloads [][]byte, complete bool)
 	}
 }
 
-// StandbyReader is a shared store that can read from a standby while it has no primary.
-type StandbyReader interface {
-	// LoadFromStandby is like Load, but the result may lack the commits of the database's lag. It fails without I/O if no
-	// standby is known to be that recent.
-	LoadFromStandby(ctx context.Context, id rules.ID) (*crdt.State, error)
-}
-
 // standbyTimeout leaves a request enough time to ask other regions if the standby hangs too.
 const standbyTimeout = 500 * time.Millisecond
 
@@ -87,12 +80,12 @@ var errNoStandby = errors.New("cart: the store has no standby")
 
 // ReadStandby is like [Store.Read] for a standby.
 func (s *Store) ReadStandby(ctx context.Context, id rules.ID) (*crdt.State, error) {
-	if s.standby == nil {
+	if s.Shared == nil {
 		return nil, errNoStandby
 	}
 	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, standbyTimeout)
 	defer cancel()
-	return s.standby.LoadFromStandby(ctx, id)
+	return s.Shared.LoadFromStandby(ctx, id)
 }
 
 // laggingRead is the duration from which the three reads of a first login leave too little of LoadWait for its writes.

@@ -28,7 +28,7 @@ type Env struct {
 // Options configure an [Env]. The options of package cart with the same names describe them.
 type Options struct {
 	Store      store.Store
-	Shared     bool
+	Shared     store.Shared
 	FullIndex  bool
 	Replicator Replicator
 	Tolerate   int
@@ -69,11 +69,11 @@ const (
 
 func modeOf(o Options) Mode {
 	switch {
-	case o.Replicator == nil && o.Shared:
+	case o.Replicator == nil && o.Shared != nil:
 		return StandaloneShared
 	case o.Replicator == nil:
 		return StandaloneLocal
-	case o.Shared:
+	case o.Shared != nil:
 		return ClusterShared
 	}
 	return ClusterLocal

@@ -37,7 +37,7 @@ func (p *Pager) Adapt(err error, full bool, took time.Duration) {
 	}
 }
 
-// Read returns the next page of [store.Store.Versions]. If the page is full, more versions may follow.
+// Read returns the next page of [store.Carts.Versions]. If the page is full, more versions may follow.
 func (p *Pager) Read(ctx context.Context, s *Store, after, last rules.ID, maxRows int) (
 	page []store.StoredVersion, full bool, err error,
 ) {

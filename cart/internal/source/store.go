@@ -12,10 +12,12 @@ import (
 	"cartd/crdt"
 )
 
-// Store is a node's store, with its optional interfaces resolved once.
+// Store is a node's store, with what the node has observed of it.
 type Store struct {
 	store.Store
-	env *Env
+	Shared store.Shared    // nil if the store is local
+	Log    store.ChangeLog // nil if the store is local, or with Options.FullIndex
+	env    *Env
 
 	// Down is set if the last periodic probe, or the last read of the change log, failed.
 	Down atomic.Bool
@@ -23,77 +25,29 @@ type Store struct {
 	readFailed atomic.Bool
 	// readLagged is set if that read took longer than laggingRead.
 	readLagged atomic.Bool
-
-	// These are nil if the store does not implement them.
-	Lister      store.Lister
-	Expiry      store.ExpiryCounter
-	Scrubber    store.Scrubber
-	Incomplete  store.IncompleteLister
-	PurgeTimers store.PurgeTimerStore
-	Leases      store.LeaseStore
-	Timekeeper  store.Timekeeper
-	Standbys    store.StandbyReporter
-	Log         store.ChangeLog
-	Queues      store.ReviewQueues
-	LogDropper  store.LogDropper
-	Bookmarks   store.Bookmarker
-	emptiness   store.EmptinessDetector
-	monitor     store.Monitored
-	standby     StandbyReader
-
-	// These default to basicStore.
-	store.NewerDetector
-	store.RollbackDetector
-	store.SynchronousStore
 }
 
 func newStore(e *Env, o Options) *Store {
-	s := &Store{
-		Store: o.Store,
-		env:   e,
-
-		Lister:      storeAs[store.Lister](o.Store, nil),
-		Expiry:      storeAs[store.ExpiryCounter](o.Store, nil),
-		Scrubber:    storeAs[store.Scrubber](o.Store, nil),
-		Incomplete:  storeAs[store.IncompleteLister](o.Store, nil),
-		PurgeTimers: storeAs[store.PurgeTimerStore](o.Store, nil),
-		Leases:      storeAs[store.LeaseStore](o.Store, nil),
-		Timekeeper:  storeAs[store.Timekeeper](o.Store, nil),
-		Standbys:    storeAs[store.StandbyReporter](o.Store, nil),
-		Log:         storeAs[store.ChangeLog](o.Store, nil),
-		Queues:      storeAs[store.ReviewQueues](o.Store, nil),
-		LogDropper:  storeAs[store.LogDropper](o.Store, nil),
-		Bookmarks:   storeAs[store.Bookmarker](o.Store, nil),
-		emptiness:   storeAs[store.EmptinessDetector](o.Store, nil),
-		monitor:     storeAs[store.Monitored](o.Store, nil),
-		standby:     storeAs[StandbyReader](o.Store, nil),
-
-		NewerDetector:    storeAs[store.NewerDetector](o.Store, basicStore{}),
-		RollbackDetector: storeAs[store.RollbackDetector](o.Store, basicStore{}),
-		SynchronousStore: storeAs[store.SynchronousStore](o.Store, basicStore{}),
-	}
-	if o.FullIndex {
-		s.Log = nil
+	s := &Store{Store: o.Store, Shared: o.Shared, env: e}
+	if o.Shared != nil && !o.FullIndex {
+		s.Log = o.Shared
 	}
 	return s
 }
 
-func storeAs[T any](s store.Store, fallback T) T {
-	if capability, ok := store.As[T](s); ok {
-		return capability
+// Incarnation is like [store.Server.Incarnation]. It is always 0 for a local store, which cannot be rolled back.
+func (s *Store) Incarnation() int64 {
+	if s.Shared == nil {
+		return 0
 	}
-	return fallback
+	return s.Shared.Incarnation()
 }
 
-// basicStore stands in for a store that detects nothing and has no synchronous standby.
-type basicStore struct{}
-
-func (basicStore) Newer(rules.ID) bool { return false }
-func (basicStore) Incarnation() int64  { return 0 }
-func (basicStore) Synchronous() bool   { return false }
+// Synchronous reports whether commits wait for a standby; see [store.Standbys].
+func (s *Store) Synchronous() bool { return s.Shared != nil && s.Shared.Synchronous() }
 
 // Emptied reports whether the store is known to have lost all its carts.
-func (s *Store) Emptied() bool { return s.emptiness != nil && s.emptiness.Emptied() }
+func (s *Store) Emptied() bool { return s.Shared != nil && s.Shared.Emptied() }
 
 const (
 	// LoadWait limits how long a request waits for a load.
@@ -137,14 +91,6 @@ func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	}
 	return state, err
 }
-
-// IncompleteError is a [store.ErrIncomplete] that says when the stored deltas expire.
-type IncompleteError struct {
-	Lifetime crdt.Lifetime // the latest times among the deltas; Expires is 0 if one of them is never purged
-}
-
-func (IncompleteError) Error() string { return store.ErrIncomplete.Error() }
-func (IncompleteError) Unwrap() error { return store.ErrIncomplete }
 
 // IsReadFailure reports whether an error from Load means that the read itself failed. Errors for a missing, damaged or newer
 // cart are definite results.
@@ -197,12 +143,12 @@ func (s *Store) LookUp(ctx context.Context, id rules.ID, scope Scope) *Lookup {
 // RuleOut returns ErrNotFound for a cart that no node has, unless the store may have lost it by being emptied. That
 // case gets a retryable error, because a client discards a cart for good after a not-found.
 func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
-	if s.emptiness == nil {
+	if s.Shared == nil {
 		return rules.ErrNotFound
 	}
 	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
 	defer cancel()
-	switch err := s.emptiness.RuleOut(ctx, id); {
+	switch err := s.Shared.RuleOut(ctx, id); {
 	case err == nil:
 		return rules.ErrNotFound
 	case errors.Is(err, store.ErrEmptied):
@@ -216,17 +162,17 @@ const (
 	// ProbeEvery is the interval at which a shared store is probed for an outage or a new incarnation. An outage triggers
 	// a scan at once, because an operator takes the database down to restore a backup.
 	ProbeEvery = time.Second
-	// IncarnationChecks is how often the incarnation of a monitored store is read between two probes, which takes no I/O.
+	// IncarnationChecks is how often the incarnation of a shared store is read between two probes, which takes no I/O.
 	IncarnationChecks = 10
 )
 
 // AwaitProbe waits until the next probe is due. It returns false if wake is closed or the service stops first.
 //
-// A monitored store may find a new incarnation just after a probe. That ends the wait, so that relying on the store's
+// The store's own check may find a new incarnation just after a probe. That ends the wait, so that relying on those
 // checks does not add a second interval to the time in which a rollback is detected.
 func (s *Store) AwaitProbe(wake <-chan struct{}) bool {
 	steps := 1
-	if s.monitor != nil {
+	if s.Shared != nil {
 		steps = IncarnationChecks
 	}
 	incarnation := s.Incarnation()
@@ -246,7 +192,7 @@ func (s *Store) AwaitProbe(wake <-chan struct{}) bool {
 
 // ProbeFails is the periodic form of Unreachable. It sends no query if the store's own check has just succeeded.
 func (s *Store) ProbeFails() bool {
-	responsive := s.monitor != nil && s.monitor.Responsive()
+	responsive := s.Shared != nil && s.Shared.Responsive()
 	fails := !responsive && s.Unreachable()
 	s.Down.Store(fails)
 	return fails

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -65,6 +66,19 @@ func FragmentExpiry(d *crdt.Delta) (ms int64, expires bool) {
 		return Expiry(&d.State)
 	}
 	return d.Lifetime.Updated.Time().Add(rules.CustomerTimeToLive).UnixMilli(), true
+}
+
+// LifetimeOf returns the lifetime by which the purge judges fragments without a snapshot.
+func LifetimeOf(fragments []*crdt.Delta) (l crdt.Lifetime) {
+	for _, d := range fragments {
+		ms, expires := FragmentExpiry(d)
+		if !expires {
+			return crdt.Lifetime{}
+		}
+		l.Updated = max(l.Updated, d.Lifetime.Updated)
+		l.Expires = max(l.Expires, crdt.TimestampAt(time.UnixMilli(ms)))
+	}
+	return l
 }
 
 // Expired reports whether a snapshot, which may be nil, and all its fragments expired before the given time in Unix

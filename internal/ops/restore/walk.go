@@ -30,10 +30,8 @@ func eachCart(ctx context.Context, db store.Store, visit func(rules.ID) error) e
 // eachCartOfKind calls visit with each of the target's carts of a kind. If the store cannot list carts yet, it loads
 // them all.
 func (r *restoration) eachCartOfKind(ctx context.Context, kind rules.Kind, visit func(store.Listed) error) error {
-	if lister, ok := r.into.(store.Lister); ok {
-		if err := eachListed(ctx, lister, kind, visit); !errors.Is(err, store.ErrUnlisted) {
-			return err
-		}
+	if err := eachListed(ctx, r.into, kind, visit); !errors.Is(err, store.ErrUnlisted) {
+		return err
 	}
 	return eachCart(ctx, r.into, func(id rules.ID) error {
 		state, err := r.stored(ctx, id)

@@ -3,7 +3,6 @@
 package backup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,6 +19,7 @@ import (
 	"cartd/cart/spill"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
+	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
@@ -193,7 +193,7 @@ func TestSpillFilesAreLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "whole")
-	s := cart.New(cart.Options{Store: discardStore{}})
+	s := cart.New(cart.Options{Store: memstore.New()})
 	var changes []spill.Change
 	var tokens []rules.Token
 	for range 5 {
@@ -272,23 +272,6 @@ func TestStopLeavesNoSpillFile(t *testing.T) {
 	if left, err := unsavedIn(dir); err != nil || len(left) > 0 {
 		t.Errorf("got leftover files %v, error %v", left, err)
 	}
-}
-
-// discardStore is a store that discards all commits.
-type discardStore struct{ store.Store }
-
-func (discardStore) Commit(context.Context, []store.Change) error { return nil }
-
-func (discardStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
-
-func (discardStore) Load(context.Context, rules.ID) (*crdt.State, error) {
-	return nil, rules.ErrNotFound
-}
-
-func (discardStore) Close() error { return nil }
-
-func (discardStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
-	return 0, 0, nil
 }
 
 // unsavedIn lists the entries of a data directory, except for the database fingerprint file.

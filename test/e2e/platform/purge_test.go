@@ -62,8 +62,6 @@ type gatedStore struct {
 	gate *purgeGate
 }
 
-func (s gatedStore) Unwrap() store.Store { return s.Store }
-
 func (s gatedStore) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
 	s.gate.started.Add(1)
 	defer s.gate.ended.Add(1)

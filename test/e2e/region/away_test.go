@@ -40,7 +40,7 @@ type loneNode struct {
 	*harness.Member
 	t     *testing.T
 	host  *network.Host
-	store store.Store
+	store store.Shared
 }
 
 // startLoneNode starts a region without the audit, which would make up for faults of the pull.
@@ -54,7 +54,7 @@ func startLoneNode(t *testing.T, wan *network.Network, name, address string, mor
 	})...)
 	c.Hooks.Network = loopbackHost{n.host}
 	c.Hooks.Store = func(s store.Store) store.Store {
-		n.store = s
+		n.store = s.(store.Shared)
 		return s
 	}
 	logs := new(harness.LogBuffer)
@@ -83,8 +83,7 @@ func (n *loneNode) commit(changes []store.Change) {
 // trimLog trims the change log as the node would after two days.
 func (n *loneNode) trimLog() {
 	n.t.Helper()
-	log, _ := store.As[store.ChangeLog](n.store)
-	harness.NoError(n.t, log.TrimLog(n.t.Context(), 0))
+	harness.NoError(n.t, n.store.TrimLog(n.t.Context(), 0))
 }
 
 func (n *loneNode) purge(want int) {
