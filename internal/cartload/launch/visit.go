@@ -2,11 +2,10 @@ package launch
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
+	"uuid"
 
 	"cartd/internal/base/retry"
 )
@@ -47,7 +46,7 @@ func (s *shopper) visit(ctx context.Context, skus ...string) *refusal {
 // add adds one unit, and waits for the quote. The shopper continues even if that has no total.
 func (s *shopper) add(ctx context.Context, sku string) *refusal {
 	s.tally.count(&s.tally.result.Visits.Adds)
-	body := object{"operations": []object{{"type": "add", "operation_id": newOperationID(), "sku": sku, "quantity": 1}}}
+	body := object{"operations": []object{{"type": "add", "operation_id": uuid.NewV4().String(), "sku": sku, "quantity": 1}}}
 	if refused := s.do(ctx, stepAdd, "POST", s.cart+"/operations", body, nil); refused != nil {
 		return refused
 	}
@@ -56,15 +55,6 @@ func (s *shopper) add(ctx context.Context, sku string) *refusal {
 		s.tally.count(&s.tally.result.Visits.AddsWithTotal)
 	}
 	return refused
-}
-
-// newOperationID returns a random UUID.
-func newOperationID() string {
-	var b [16]byte
-	rand.Read(b[:])
-	b[6] = b[6]&0x0f | 0x40 // version
-	b[8] = b[8]&0x3f | 0x80 // variant
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // viewPage goes to another page, which reads the cart and opens its own event stream.

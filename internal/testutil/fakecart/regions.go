@@ -25,20 +25,20 @@ type Regions struct {
 	DoubleNext         bool             // applies the next add twice
 	DropEraseResponses bool             // erases carts, but closes the connection instead of responding
 
-	names     []string
-	lag       time.Duration
-	listeners map[string]*pipeListener
-	inFlight  sync.WaitGroup
+	names    []string
+	lag      time.Duration
+	dialers  map[string]dialFunc
+	inFlight sync.WaitGroup
 }
 
 // NewRegions serves the named regions until the test ends.
 func NewRegions(tb testing.TB, lag time.Duration, names ...string) *Regions {
-	r := &Regions{Nodes: make(map[string]*Node), names: names, lag: lag, listeners: make(map[string]*pipeListener)}
+	r := &Regions{Nodes: make(map[string]*Node), names: names, lag: lag, dialers: make(map[string]dialFunc)}
 	r.regions = r
 	for _, region := range names {
 		for i := range 2 {
 			name, n := fmt.Sprintf("%s-%d", region, i+1), &Node{index: len(r.Nodes), region: region}
-			r.Nodes[name], r.listeners[name] = n, servePipes(tb, r.handler(n))
+			r.Nodes[name], r.dialers[name] = n, serveInMemory(tb, r.handler(n))
 		}
 	}
 	tb.Cleanup(r.inFlight.Wait)
@@ -51,7 +51,7 @@ func (r *Regions) Dial(ctx context.Context, network, addr string) (net.Conn, err
 	if r.Nodes[name].Down.Load() {
 		return nil, errors.New("connection refused")
 	}
-	return r.listeners[name].dial(ctx, network, addr)
+	return r.dialers[name](ctx, network, addr)
 }
 
 // Heal ends the partition and delivers the units that each region missed.
