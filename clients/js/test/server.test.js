@@ -310,6 +310,14 @@ describe('routes', () => {
     await expectProblem(browser.fetch('PATCH', browser.path, { note: 'x'.repeat(70_000) }), 413, 'body-too-large');
   });
 
+  test('a truncated body is reported as one that can be sent again', async () => {
+    const browser = await guest();
+    const body = new ReadableStream({ pull: (stream) => stream.error(new Error('aborted')) });
+    const request = new Request(`https://shop.test/api/cart${browser.path}/operations`, { method: 'POST', body, duplex: 'half' });
+    const { body_incomplete } = await expectProblem(browser.carts.routes.POST(request), 400, 'malformed-request');
+    assert.equal(body_incomplete, true);
+  });
+
   test('writes from other sites are rejected', async () => {
     const browser = await guest();
     const write = (headers) => browser.fetch('POST', `${browser.path}/operations`, addMug, headers);

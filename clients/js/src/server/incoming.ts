@@ -11,7 +11,7 @@ const maxBody = 64 << 10;
 export async function readOwnRequest(request: Request) {
   if (request.method !== 'GET' && isCrossOrigin(request)) throw cartdError(403, '/problems/forbidden', 'The cart cannot be changed from another site.');
   const body = await readBody(request, maxBody).catch(() => {
-    throw cartdError(400, '/problems/malformed-request', 'The body ended early.'); // The client recognizes this text.
+    throw cartdError(400, '/problems/malformed-request', 'The body ended early.', { body_incomplete: true });
   });
   if (!body) throw cartdError(413, '/problems/body-too-large', `The body is larger than ${maxBody} bytes.`);
   return body;
