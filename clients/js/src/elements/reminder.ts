@@ -25,7 +25,7 @@ async function readLinked(url: Address, id: string, token: string): Promise<Cart
 
 /**
  * Records that this browser has used a link, and reports whether that is news. The linked cart keeps its lines, so a reload
- * would otherwise bring back what the shopper has removed or bought.
+ * would otherwise restore what the shopper has removed or bought.
  */
 async function markUsed(store: Store | undefined, name: string, token: string): Promise<boolean> {
   const mark = token.slice(0, markLength);
