@@ -1,7 +1,6 @@
 // The shopper's side of a checkout. Only the shop can complete one, from its back end or its payment endpoint.
 import type { HeaderMap, Identity } from './identity.js';
 import { sameIds, selectionIgnored } from './lines.js';
-import { sendOpening, type Opening } from './opening.js';
 import { isEdit, lineKey } from './overlay.js';
 import type { Purchases } from './purchases.js';
 import { bodyOf, closed, contextOf, errorOf, isOverload, noResponse } from './request.js';
@@ -100,7 +99,7 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
   };
 
   /** Returns what the shopper confirms by opening a checkout now. */
-  const confirmed = (options?: CheckoutOptions): Opening & { quote?: Quote } => {
+  const confirmed = (options?: CheckoutOptions): { quote_id?: string; expected_total?: Money; quote?: Quote } => {
     const last = quotes.last(options?.line_item_ids);
     const quote = last?.cart.id === client.key?.id ? last?.quote : undefined;
     const expected_total = (options?.expected_total ?? quote?.total) || undefined;
@@ -126,10 +125,10 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
       const path = `/carts/${encodeURIComponent(key.id)}/checkout`;
       const line_item_ids = options?.line_item_ids ?? quotes.ids();
       const hasBody = quote_id || expected_total || line_item_ids;
-      const checkout = await sendOpening({ quote_id, expected_total, line_item_ids }, (body) =>
-        call('POST', path, key, { 'Cart-Context': context }, hasBody ? body : undefined));
+      const opening = hasBody ? { quote_id, expected_total, line_item_ids } : undefined;
+      const checkout = await call('POST', path, key, { 'Cart-Context': context }, opening);
       if (line_item_ids && !sameIds(line_item_ids, checkout.line_item_ids)) throw errorOf(selectionIgnored);
-      // An older node ignores the body, and returns a checkout without a total.
+      // A total that the response does not confirm must not be charged.
       const unconfirmed = expected_total ? checkout.total?.amount !== expected_total.amount : quote_id && !checkout.total;
       if (unconfirmed) throw errorOf({ type: '/problems/total-unconfirmed', detail: 'The shop could not confirm the total. Try again.' });
       // Without the quote's id, the node has compared only the total.

@@ -30,7 +30,7 @@ export function minimal(send: Fetch, stored: () => Promise<State | undefined>): 
     if (lines.length < longCart || new Headers(init.headers).get('Cart-Context') !== state?.context) return send(url, init);
 
     const response = await send(url, { ...init, headers: { ...init.headers, Prefer: 'return=minimal' } }).catch((error) => {
-      pausedUntil = performance.now() + pause; // Version 0.1.0 does not allow this header in cross-origin requests.
+      pausedUntil = performance.now() + pause; // A proxy may not allow this header in cross-origin requests.
       throw error;
     });
     if (!response.ok) return response;

@@ -195,9 +195,8 @@ export function createSender({ request, plainRequest, name, currency, lazy, sign
     const { state, sent, context } = attempt;
     stale = true;
     due = true;
-    // A slow or broken connection can cut off the request body. Older nodes say so only in this fixed text.
-    const truncated = problem.body_incomplete || problem.detail === 'The body ended early.';
-    if (truncated) { // The commands are not at fault, and a smaller batch may arrive in time.
+    // A slow or broken connection can cut off the body. The commands are not at fault, and a smaller batch may arrive in time.
+    if (problem.body_incomplete) {
       limit = halfOf(sent);
       throw errorOf(problem, response);
     }

@@ -12,12 +12,6 @@ const total = euros(1000);
 const berlin = { country: 'DE', city: 'Berlin' };
 const hamburg = { country: 'DE', city: 'Hamburg' };
 
-/** The responses to `quote_id` of a node that was rolled back, and of a node beside one that was. */
-const rejections = {
-  'as unknown': { status: 400, body: JSON.stringify({ type: '/problems/malformed-request', status: 400, detail: 'invalid JSON body at byte 12: unknown field "quote_id"' }) },
-  'until the upgrade': problem(503, 'upgrade-pending'),
-};
-
 /** Returns the bodies of the openings that passed a proxy. */
 const openings = (proxy) => proxy.requests.filter(({ url }) => url.endsWith('/checkout')).map(({ body }) => body);
 
@@ -43,22 +37,14 @@ async function serverClient(t) {
 }
 
 for (const [name, start] of Object.entries({ browser: browserClient, server: serverClient })) {
-  for (const [how, rejection] of Object.entries(rejections)) {
-    test(`the ${name} client checks only the total if a node rejects the id ${how}`, async (t) => {
+  for (const [status, type] of [[400, 'malformed-request'], [503, 'upgrade-pending']]) {
+    test(`the ${name} client keeps the id after ${type}`, async (t) => {
       const { proxy, checkout } = await start(t);
-      proxy.fault = ({ body }) => body.quote_id && rejection;
-      assert.deepEqual((await checkout('id', total)).total, total);
-      assert.deepEqual(openings(proxy), [{ quote_id: 'id', expected_total: total }, { expected_total: total }]);
-      await assert.rejects(checkout('id', euros(900)), hasProblem('checkout-conflict'));
+      proxy.fault = ({ body }) => body.quote_id && problem(status, type);
+      await assert.rejects(checkout('id', total), hasProblem(type));
+      assert.deepEqual(openings(proxy), [{ quote_id: 'id', expected_total: total }]);
     });
   }
-
-  test(`the ${name} client keeps the id after any other error`, async (t) => {
-    const { proxy, checkout } = await start(t);
-    proxy.fault = ({ body }) => body.quote_id && problem(400, 'malformed-request');
-    await assert.rejects(checkout('id', total), hasProblem('malformed-request'));
-    assert.equal(openings(proxy).length, 1);
-  });
 
   test(`the ${name} client sends no empty id`, async (t) => {
     const { proxy, checkout } = await start(t);
@@ -67,13 +53,6 @@ for (const [name, start] of Object.entries({ browser: browserClient, server: ser
     assert.deepEqual(openings(proxy), [{ expected_total: total }, { expected_total: total }]);
   });
 }
-
-test('an id without a total is never dropped', async (t) => {
-  const { proxy, checkout } = await serverClient(t);
-  proxy.fault = ({ body }) => body.quote_id && rejections['as unknown'];
-  await assert.rejects(checkout('id'), hasProblem('malformed-request'));
-  assert.deepEqual(openings(proxy), [{ quote_id: 'id' }]);
-});
 
 test('an id that a node ignores is unconfirmed', async (t) => {
   const proxy = await startProxy(t, cartd);

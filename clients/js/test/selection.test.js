@@ -284,14 +284,8 @@ describe('the server handler', () => {
     await assert.rejects(carts.quote({ lineItemIds: [] }), hasProblem('validation-failed'));
     await assert.rejects(carts.checkout({ lineItemIds: [], expectedTotal: 2500 }), hasProblem('validation-failed'));
 
-    const { carts: older } = await guest({ fetch: withoutSelection });
-    await assert.rejects(older.quote(), hasProblem('upgrade-pending'));
-    await assert.rejects(older.checkout({ expectedTotal: 2500 }), hasProblem('upgrade-pending'));
-  });
-
-  test('keeps the selection when it retries an opening without the quote id', async () => {
-    const browser = await guest();
-    browser.intercept = ({ body }, send) => (body?.includes('quote_id') ? Response.json({ type: '/problems/upgrade-pending' }, { status: 503 }) : send());
-    assert.deepEqual(quantities(await browser.carts.checkout({ quoteId: 'id', expectedTotal: 1100 })), { TEA: 1 });
+    const { carts: ignoring } = await guest({ fetch: withoutSelection });
+    await assert.rejects(ignoring.quote(), hasProblem('upgrade-pending'));
+    await assert.rejects(ignoring.checkout({ expectedTotal: 2500 }), hasProblem('upgrade-pending'));
   });
 });

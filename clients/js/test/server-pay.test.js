@@ -100,15 +100,13 @@ test('a guest and a customer compete for a hold from the opening, and see neithe
   await assert.rejects(guest.carts.checkout({ expectedTotal: 1900, holds }), problemOf('checkout-conflict'));
 });
 
-test('an opening with holds still checks the total, and keeps its holds without the quote id', async () => {
+test('an opening with holds still checks the total', async () => {
   const holds = [{ key: 'slot:tuesday', quantity: 1, limit: 1 }];
-  const { browser, carts } = await open();
+  const { carts } = await open();
   await assert.rejects(carts.checkout({ expectedTotal: 1, holds }), problemOf('checkout-conflict'));
   await assert.rejects(carts.checkout({ quoteId: '', holds }), /requires `expectedTotal` or `quoteId`/);
 
-  const upgradePending = () => Response.json({ type: '/problems/upgrade-pending' }, { status: 503 });
-  browser.intercept = ({ body }, send) => (body?.includes('quote_id') ? upgradePending() : send());
-  const { id } = await carts.checkout({ quoteId: 'q', expectedTotal: 1900, holds });
+  const { id } = await carts.checkout({ expectedTotal: 1900, holds });
   assert.deepEqual((await shop.asShop('GET', `/checkouts/${id}`)).holds, holds);
 });
 

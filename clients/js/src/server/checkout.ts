@@ -1,6 +1,5 @@
 // Opens a checkout for the shopper of a request.
 import { sameIds, selectedIds, selectionIgnored, type LineFilter } from '../lines.js';
-import { sendOpening } from '../opening.js';
 import type { Checkout, Money, Snapshot } from '../types.js';
 import { headersOf, isForeignContext, type CommandOptions } from './context.js';
 import { digest } from './digest.js';
@@ -14,7 +13,7 @@ export interface CheckoutOptions extends CommandOptions {
   expectedTotal?: Money | number;
   /**
    * The `id` of the quote that the shopper saw, which also covers the email, both addresses and the shipping option. An
-   * empty value is ignored. Set `expectedTotal` too: a node of an older release checks only that.
+   * empty value is ignored.
    */
   quoteId?: string | null;
   /** The lines to buy, instead of those that `select` chooses. An empty list is an error. */
@@ -69,8 +68,11 @@ async function open(session: Session, { cart, context }: Snapshot, options: Chec
   const path = `/carts/${cart.id}/checkout`;
   const contextIsFromForm = headers['Cart-Context'] !== context;
   if (holds?.length && contextIsFromForm) await verifyContext(session, path, headers, lineItemIds);
-  const { body } = await sendOpening({ quote_id: quoteId || undefined, expected_total, line_item_ids: lineItemIds }, (opening) =>
-    (holds?.length ? openWithHolds(session, path, headers, { ...opening, holds }) : session.call<Checkout>('POST', path, headers, opening)));
+
+  const opening = { quote_id: quoteId || undefined, expected_total, line_item_ids: lineItemIds };
+  const { body } = holds?.length
+    ? await openWithHolds(session, path, headers, { ...opening, holds })
+    : await session.call<Checkout>('POST', path, headers, opening);
   return body;
 }
 

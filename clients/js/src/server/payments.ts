@@ -261,8 +261,8 @@ export class Payments {
     }
     // The attempt may have completed the checkout with another order id, or just before the cancellation.
     return this.#call<Checkout>('POST', '/complete', { attempt }).catch((error) => {
-      if (error.problem?.refund === false) throw error; // Nodes before 0.5.0 do not say.
-      return ignoreConflict(error);
+      if (isConflict(error) && error.problem.refund) return undefined;
+      throw error;
     });
   }
 
@@ -305,7 +305,7 @@ export class Payments {
   }
 }
 
-/** Returns the attempts that cartd shows, in order. Release 0.3.0 shows only the latest, even if another one paid. */
+/** Returns the attempts that cartd shows, in order. */
 function attemptsOf({ payment, other_payments = [] }: Checkout): StoredAttempt[] {
   return payment ? [payment, ...other_payments].sort((a, b) => a.attempt - b.attempt) : [];
 }
