@@ -38,6 +38,7 @@ export function optionsNotice(query, headers, withOptions) {
       `Note these ids, and erase each once it is canceled or the shop has its order: ${kept}`;
   }
 
+  // A node of 0.11.0 keeps the options by default, and does not send this header.
   const keptAll = !query.erase_options && !headers.has('Cart-Options-Erased');
   if (!keptAll || withOptions.length === 0) return '';
   return 'Line options were not erased, because this node has an older release. ' +
