@@ -33,7 +33,7 @@ type stripeShop struct {
 
 // TestStripe follows both pages, with Stripe's own library and a recent Django.
 func TestStripe(t *testing.T) {
-	s := stripeShop{newDjangoProject(t, testutil.PinnedTool(t, "python3"), firstShopGuide, stripeGuide), startFakeStripe(t)}
+	s := stripeShop{newDjangoProject(t, testutil.PinnedTool(t, "django-python"), firstShopGuide, stripeGuide), startFakeStripe(t)}
 	s.start()
 	s.stop()
 	s.useFake()
