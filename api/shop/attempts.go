@@ -9,7 +9,7 @@ import (
 // confirmationPeriod is how long after the start of an attempt its payment may stay unconfirmed before it is canceled.
 const confirmationPeriod = time.Minute
 
-// attempts returns the attempts that cartd shows. Release 0.3.0 shows only the latest, even if another one paid.
+// attempts returns the attempts that cartd shows.
 func (c *collector) attempts() []client.Payment {
 	if c.checkout.Payment == nil {
 		return nil

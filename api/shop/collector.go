@@ -349,7 +349,7 @@ func (c *collector) sell(ctx context.Context, p Payment) (sold bool, err error) 
 	if problem == nil {
 		return err == nil, err
 	}
-	if problem.Refund != nil && !*problem.Refund { // nodes before 0.5.0 do not say
+	if !orZero(problem.Refund) {
 		return false, err
 	}
 	return false, c.read(ctx)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -83,8 +82,7 @@ func TestScenarios(t *testing.T) {
 	// A bubble has no subtests, and a node for each scenario would be slow.
 	withCartd(t, func(t *testing.T, server *cartd) {
 		for _, sc := range scenarios {
-			runScenario(t, server, server, sc, sc.Name)
-			runScenario(t, server, latestAttemptOnly{server}, sc, sc.Name+" (0.3.0)")
+			runScenario(t, server, sc)
 		}
 	})
 }
@@ -100,31 +98,30 @@ type scenarioRun struct {
 	managed  map[string]int    // the managed attempt, by checkout ID
 }
 
-func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, sc scenario, name string) {
+func runScenario(t *testing.T, server *cartd, sc scenario) {
 	price := euros(1400)
 	if string(sc.Price) == "null" {
 		price = nil
 	} else if sc.Price != nil {
 		must(json.Unmarshal(sc.Price, &price.Amount))
 	}
-	holdsOf := func(mugs client.LineItem) []client.HoldInput { return sc.holds(name, mugs) }
+	holdsOf := func(mugs client.LineItem) []client.HoldInput { return sc.holds(sc.Name, mugs) }
 	ids := server.openCheckoutsWith(2, price, holdsOf)
 	r := scenarioRun{sc, t, server, newBank(), server.payments(), map[string]string{"first": ids[0], "second": ids[1]}, map[string]int{}}
 	if sc.Hold != "" {
 		r.ids["rival"] = server.openCheckoutsWith(1, price, holdsOf)[0]
 	}
-	r.Name = name
-	r.payments.HTTP = managedAttempts{transport, r.managed}
+	r.payments.HTTP = managedAttempts{server, r.managed}
 	r.payments.OrderID = func(_ context.Context, c *client.Checkout) (string, error) { return "order-" + c.ID, nil }
 
 	for i, step := range sc.Steps {
 		id := r.ids[cmp.Or(step.Checkout, "first")]
 		r.perform(i+1, step, id)
 		if step.Payments != nil && !slices.Equal(r.bank.states(), step.Payments) {
-			t.Errorf("%s, step %d: the payments are %v, want %v", name, i+1, r.bank.states(), step.Payments)
+			t.Errorf("%s, step %d: the payments are %v, want %v", sc.Name, i+1, r.bank.states(), step.Payments)
 		}
 		if state := attemptState(r.read(id)); step.Attempt != "" && state != step.Attempt {
-			t.Errorf("%s, step %d: the attempt is %s, want %s", name, i+1, state, step.Attempt)
+			t.Errorf("%s, step %d: the attempt is %s, want %s", sc.Name, i+1, state, step.Attempt)
 		}
 	}
 	r.checkEnd()
@@ -364,31 +361,4 @@ func (s scripted) Cancel(_ context.Context, p shop.Payment) error {
 
 func (s scripted) Capture(_ context.Context, p shop.Payment) error {
 	return s.call("capture", p, s.card.Capture)
-}
-
-// latestAttemptOnly responds as release 0.3.0 does: without refund, and with the latest attempt even if another one paid.
-type latestAttemptOnly struct{ *cartd }
-
-func (l latestAttemptOnly) Do(r *http.Request) (*http.Response, error) {
-	response, err := l.cartd.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	body, err := io.ReadAll(response.Body)
-	must(errors.Join(err, response.Body.Close()))
-	var c client.Checkout
-	if json.Unmarshal(body, &c) == nil && c.OtherPayments != nil {
-		if last := c.OtherPayments[len(c.OtherPayments)-1]; last.Attempt > c.Payment.Attempt {
-			c.Payment = &last
-		}
-		c.OtherPayments = nil
-		body, err = json.Marshal(c)
-		must(err)
-	}
-	for _, member := range []string{`,"refund":true`, `,"refund":false`} {
-		body = bytes.ReplaceAll(body, []byte(member), nil)
-	}
-	response.ContentLength = int64(len(body))
-	response.Body = io.NopCloser(bytes.NewReader(body))
-	return response, nil
 }
