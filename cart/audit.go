@@ -46,13 +46,16 @@ func (s *Service) newAuditor(rate int) *audit.Auditor {
 		Logger:      s.env.Log,
 		Rate:        max(0, cmp.Or(rate, DefaultAuditRate)),
 		Coordinates: s.env.Coordinates,
-		Upgraded:    s.upgraded,
+		Joined:      s.joined,
 		Filling:     s.filling,
 		Regions:     s.auditedRegions,
 		Compare:     s.auditRegion,
 		Review:      s.auditReview,
 	})
 }
+
+// joined reports whether the audit need not wait for news of other nodes. With a change log, it asks the regions itself.
+func (s *Service) joined() bool { return s.knowsCluster() || s.env.UsesLog() }
 
 // auditedRegions returns the regions that the audit compares with. With a full index, repair compares all carts anyway.
 func (s *Service) auditedRegions() []string {

@@ -53,19 +53,3 @@ func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 	defer r.Unlock()
 	return r.Latest().Erased, nil
 }
-
-// StoredErasures scans the next page of stored carts with ids above after, and returns the erased ones. Pass next to
-// the following call; it is the zero ID after the last page.
-func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
-	const pageSize = 1024
-	page, full, err := s.erasurePager.Read(ctx, s.env.Store, after, rules.LastID, pageSize)
-	for _, v := range page {
-		if v.Version == source.ErasedVersion(v.ID) {
-			erased = append(erased, v.ID)
-		}
-	}
-	if full {
-		next = page[len(page)-1].ID
-	}
-	return erased, next, err
-}

@@ -106,21 +106,9 @@ func (s *Service) ErasureMarker(customer, currency string, id rules.ID) (rules.I
 	return s.customers.MarkerOf(customer, currency, id)
 }
 
-// ErasedCarts returns the ids that a customer's erasures have used up: one for each currency and erasure.
-func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error) {
-	const expandMarkers = true
-	return s.customers.ErasedCartIDs(ctx, customer, expandMarkers)
-}
-
-// Tombstones is like [Service.ErasedCarts], but returns an erasure's marker instead of the ids that never had a cart.
+// Tombstones returns the ids under which a customer's erasures have left tombstones: those of carts, and their markers.
 func (s *Service) Tombstones(ctx context.Context, customer string) ([]rules.ID, error) {
-	const expandMarkers = false
-	return s.customers.ErasedCartIDs(ctx, customer, expandMarkers)
-}
-
-// ExpiredCustomers returns a page of the stored customer carts that have expired, like [store.Lister].
-func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
-	return s.customers.Expired(ctx, after)
+	return s.customers.Tombstones(ctx, customer)
 }
 
 // QueuedErasures returns a page of the erased carts whose data elsewhere may not be erased yet, like
@@ -133,14 +121,6 @@ func (s *Service) QueuedErasures(ctx context.Context, after int64, limit int) ([
 func (s *Service) DequeueErasures(ctx context.Context, entries []store.QueueEntry) error {
 	return s.customers.DequeueErasures(ctx, entries)
 }
-
-// QueuesSuffice reports whether every cart that is erased now reaches [Service.QueuedErasures]. It is false if the store
-// has no queues, or if nodes of an earlier release are running. Use [Service.StoredErasures] then.
-func (s *Service) QueuesSuffice() bool { return s.customers.QueuesSuffice() }
-
-// ReportsGuests reports whether [Options.ForgettingGuests] is set. If it is not, use [Service.ExpiredCustomers] to find
-// the guests of a customer cart before it is purged.
-func (s *Service) ReportsGuests() bool { return s.customers.ReportsGuests() }
 
 // UsedCustomerKey reports whether this process has created a cart or a tombstone with [Options.CustomerKey].
 func (s *Service) UsedCustomerKey() bool { return s.customers.KeyUsed() }

@@ -25,7 +25,6 @@ func (s *Service) newCustomers(o Options) *customer.Manager {
 		Logger:       env.Log,
 		Timeout:      2 * source.LoadWait,
 		KnowsCluster: s.knowsCluster,
-		Upgraded:     s.upgraded,
 		Key:          o.CustomerKey,
 		GuestErased:  o.GuestErased,
 
@@ -103,15 +102,6 @@ func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func(
 	return now.Show(r.Durable()), nil
 }
 
-func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) {
-	if !c.s.table.Owns(id) {
-		return false
-	}
-	c.s.table.WatchMerged(id, state.Lifetime.Expires)
-	return true
-}
-
-func (c customerCarts) HasFragments(id rules.ID) bool        { return c.s.table.HasFragments(id) }
 func (c customerCarts) Rank(id rules.ID) int                 { return c.s.env.Peers.Rank(id) }
 func (c customerCarts) CaughtUp() bool                       { return c.s.env.CaughtUp() }
 func (c customerCarts) StoreDown() bool                      { return c.s.env.Store.Down.Load() }

@@ -206,19 +206,6 @@ func TestQueuedCartsOfAnErasedCustomerAreErased(t *testing.T) {
 	}
 }
 
-func TestAllCartsAreReviewedWhileOldNodesRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, guests := withLogins(t, 1)
-		db.put(guests[0], lateWrite(t, db, guests[0]))
-		s := db.start(t, Options{Wire: func() uint64 { return rules.WireCustomers }})
-		synctest.Sleep(15 * time.Second)
-		wantStoredLines(t, db, "A=1 B=2")
-		if s.QueuesSuffice() {
-			t.Error("QueuesSuffice = true while old nodes run")
-		}
-	})
-}
-
 func TestAuditFindsWorkThatWasNeverQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, guests := withLogins(t, 5)

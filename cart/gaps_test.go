@@ -134,7 +134,7 @@ func TestSpilledChangeJoinsCartThatLoadsMeanwhile(t *testing.T) {
 		if err := s.TakeUp(x.id, payload(spilled)); err != nil {
 			t.Fatal(err)
 		}
-		if s.table.HasFragments(x.id) {
+		if fragmentsOf(s, x.id) > 0 {
 			t.Error("the change was left beside its cart")
 		}
 		synctest.Wait()

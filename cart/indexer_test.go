@@ -160,30 +160,6 @@ func TestInvalidScanEndsEarly(t *testing.T) {
 	})
 }
 
-func TestStoredErasuresOnASlowDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, db := startOnSlowDisk(t)
-		want := rules.ID{0xff, 0xff}
-		db.put(want, &crdt.State{Erased: true})
-		db.perRow.Store(int64(5 * time.Millisecond))
-		var found []rules.ID
-		for after, failures := (rules.ID{}), 0; failures < 10; {
-			erased, next, err := s.StoredErasures(t.Context(), after)
-			if err != nil {
-				failures++
-				continue
-			}
-			found, after = append(found, erased...), next
-			if next == (rules.ID{}) {
-				break
-			}
-		}
-		if len(found) != 1 || found[0] != want {
-			t.Errorf("found %v, want %v", found, want)
-		}
-	})
-}
-
 // Changes that only the database has, because their author died, reach the nodes on which the cart is resident.
 func TestScanFindsChangesOnlyInTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

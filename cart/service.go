@@ -114,10 +114,9 @@ type Service struct {
 	auditor   *audit.Auditor
 	puller    *pull.Puller // nil unless the store and the replicator support change logs
 
-	writes       writeCounts
-	awaiting     atomic.Int64 // requests that are waiting for an unknown cart
-	draining     atomic.Int32 // calls of Flush in progress; no pulled carts are saved meanwhile, so that the committer drains
-	erasurePager source.Pager // for [Service.StoredErasures]
+	writes   writeCounts
+	awaiting atomic.Int64 // requests that are waiting for an unknown cart
+	draining atomic.Int32 // calls of Flush in progress; no pulled carts are saved meanwhile, so that the committer drains
 }
 
 // New starts a Service. It runs until [Service.Close].
@@ -194,10 +193,6 @@ func (s *Service) AllKnow(version uint64) bool { return s.wire == nil || s.wire(
 
 // knowsCluster reports whether this node has heard from all other nodes and regions; see [wire.Base].
 func (s *Service) knowsCluster() bool { return s.AllKnow(wire.Base) }
-
-// upgraded reports whether no node is known to run an earlier release. Unlike AllKnow, it holds while a node of a cluster
-// with a change log has not heard from the others yet.
-func (s *Service) upgraded() bool { return s.AllKnow(rules.WireSelling) || s.env.UsesLog() }
 
 // Moment returns the current time, corrected by the other nodes' clocks.
 func (s *Service) Moment() rules.Moment { return s.env.Clock.Moment() }

@@ -29,8 +29,6 @@ func (s *Service) Run(ctx context.Context) {
 		{"erase", pollInterval, s.flushErasures},
 		{"purge", purgePause, s.purge},
 		s.firstPurge(),
-		reviewJob(s, "review erased carts", CartReviews.QueuesSuffice, s.reviewErased),
-		reviewJob(s, "review expired carts", sweepAttributes, s.reviewExpired),
 		s.erasureQueueJob(),
 	}
 	if s.abandonedAfter > 0 {

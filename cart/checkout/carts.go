@@ -51,9 +51,4 @@ type CartReviews interface {
 	QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error)
 	DequeueErasures(ctx context.Context, entries []store.QueueEntry) error
 	PurgedAsOf() (time.Time, bool)
-
-	QueuesSuffice() bool
-	ReportsGuests() bool
-	StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error)
-	ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error)
 }

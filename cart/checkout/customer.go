@@ -3,7 +3,6 @@ package checkout
 import (
 	"context"
 	"slices"
-	"time"
 
 	"cartd/cart/privacy"
 	"cartd/cart/rules"
@@ -50,15 +49,6 @@ func (s *Service) loginOf(ctx context.Context, customerCart *rules.State, guest 
 		login.Checkouts = append(login.Checkouts, sale.facts())
 	}
 	return login, err
-}
-
-// guestsAmong returns the sorted ids of the guest carts that were merged into carts, including those purged long ago.
-func guestsAmong(carts []store.Listed) (guests []rules.ID) {
-	for _, c := range carts {
-		guests = append(guests, rules.Guests(c.State, time.Time{})...)
-	}
-	slices.SortFunc(guests, compareCarts)
-	return slices.Compact(guests)
 }
 
 // CustomerErasure is a request to erase a customer.

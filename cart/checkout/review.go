@@ -11,79 +11,7 @@ import (
 )
 
 // Cart operations never wait for the ledger, so the ledger may be missing information that erasures need. The store has
-// that information. Normally it queues the erased carts, and the cart service reports a customer's guests before a
-// purge. Otherwise every node reviews its store soon after startup and a few times a day.
-
-const (
-	reviewSoon  = 10 * time.Second // delay after a failure, and after startup so that peers can save the changes they held
-	reviewEvery = 6 * time.Hour
-	reviewPause = 50 * time.Millisecond // between pages
-)
-
-// reviewJob returns a job that calls page repeatedly, starting at the zero position, until page returns the zero
-// position again. The job then sleeps for reviewEvery. After an error it resumes at the failed page. It starts no
-// review while needless reports true.
-func reviewJob[P comparable](s *Service, name string, needless func(CartReviews) bool, page func(context.Context, P) (P, error)) job {
-	var start, at P
-	return job{name, reviewSoon, func(ctx context.Context) error {
-		skip := at == start && needless(s.carts)
-		if skip {
-			return nil
-		}
-		for s.sleep(ctx, reviewPause) {
-			bounded, cancel := s.scheduler.WithTimeout(ctx, time.Minute)
-			next, err := page(bounded, at)
-			cancel()
-			if err != nil {
-				return err
-			}
-			at = next
-			if at == start {
-				break
-			}
-		}
-		s.sleep(ctx, reviewEvery)
-		return nil
-	}}
-}
-
-// sweepAttributes reports whether every node attributes a customer's guests before it lets the purge delete the cart.
-func sweepAttributes(carts CartReviews) bool { return carts.QueuesSuffice() && carts.ReportsGuests() }
-
-// reviewErased reads one page of erased carts from the store, starting after the given id, and erases the personal data
-// that the ledger still has for them. It thereby completes erasures that a node failed to send to the ledger. next is
-// zero after the last page.
-func (s *Service) reviewErased(ctx context.Context, after rules.ID) (next rules.ID, err error) {
-	ids, next, err := s.carts.StoredErasures(ctx, after)
-	if err == nil {
-		ids, err = s.known(ctx, ids)
-	}
-	if err != nil || len(ids) == 0 {
-		return next, err
-	}
-	_, err = s.eraseDeleted(ctx, ids)
-	return next, err
-}
-
-// reviewExpired processes one page of expired customer carts. It attributes the checkouts of their merged guest carts
-// to the customer, before the purge deletes the only record of that link.
-func (s *Service) reviewExpired(ctx context.Context, after *store.Position) (*store.Position, error) {
-	carts, next, err := s.carts.ExpiredCustomers(ctx, after)
-	if err != nil {
-		return nil, err
-	}
-	known, err := s.known(ctx, guestsAmong(carts))
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range carts {
-		guests := slices.DeleteFunc(rules.Guests(c.State, time.Time{}), func(id rules.ID) bool { return !slices.Contains(known, id) })
-		if err := s.attribute(ctx, c.State, guests); err != nil {
-			return nil, err
-		}
-	}
-	return next, nil
-}
+// that information. It queues the erased carts, and the cart service reports a customer's guests before a purge.
 
 // AttributeGuests attributes the checkouts of guest carts to the customer into whose cart they were merged, so that
 // export and erasure find them without that cart's help. It is meant for [cart.Options.ForgettingGuests].
@@ -167,6 +95,7 @@ func (s *Service) known(ctx context.Context, carts []rules.ID) (all []rules.ID, 
 }
 
 const (
+	queueSoon     = 5 * time.Second  // the pause after a failure, and after startup so that peers can save the changes they held
 	queueEvery    = 30 * time.Second // the pause after a pass that has emptied the erasure queue
 	queuePageSize = 10 * batchSize
 	// queueDelay separates reading entries from processing them. A request that read a cart just before it was erased
@@ -177,7 +106,7 @@ const (
 // erasureQueueJob returns the job that completes the erasures that were deferred, or that a node failed to send to the
 // ledger. A deferred erasure stays in the queue, so it also survives a failover of the ledger.
 func (s *Service) erasureQueueJob() job {
-	return job{"erase queued carts", reviewSoon - queueDelay, func(ctx context.Context) (failure error) {
+	return job{"erase queued carts", queueSoon, func(ctx context.Context) (failure error) {
 		drained := true
 		for after, more := int64(0), true; more; {
 			page, err := s.carts.QueuedErasures(ctx, after, queuePageSize)

@@ -31,8 +31,8 @@ type Options struct {
 
 	// Coordinates reports whether this node is to audit the store. It must do no I/O.
 	Coordinates func() bool
-	// Upgraded reports whether all nodes record their changes in the change log and the review queues. It must do no I/O.
-	Upgraded func() bool
+	// Joined reports whether this node has heard from the other nodes and regions. It must do no I/O.
+	Joined func() bool
 	// Filling reports whether all carts are being pulled from a region anyway. A periodic pass waits for that to end.
 	Filling func() bool
 	// Regions returns the remote regions to compare with.

@@ -243,23 +243,28 @@ func TestLostOrDamagedBookmarkStartsAPass(t *testing.T) {
 	}
 }
 
-func TestPassFollowsAnUpgrade(t *testing.T) {
+func TestPassFollowsAnUpgradeFromAMixedCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(10)
 		n := w.start(t, DefaultRate, 0)
-		n.mixed.Store(true)
 		n.wantLast(t, time.Hour, 1)
 		n.stop()
+
+		w.with(func() { w.bookmark.value = append([]byte(`{"mixed":true,`), w.bookmark.value[1:]...) })
 		n = w.start(t, DefaultRate, 0)
 		n.wantLast(t, time.Hour, 2)
-		n.mixed.Store(true) // as while a node joins
-		n.after(mixedAfter / 2)
-		n.mixed.Store(false)
-		n.wantLast(t, time.Hour, 2)
-		n.mixed.Store(true) // a rollback
-		n.after(time.Minute)
-		n.mixed.Store(false)
-		n.wantLast(t, time.Hour, 3)
+	})
+}
+
+func TestPeriodicPassWaitsBrieflyForTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newWorld(10).start(t, DefaultRate, 0)
+		n.joining.Store(true)
+		n.wantLast(t, joinWait/2, 0)
+		n.wantLast(t, time.Minute, 1)
+
+		n.joining.Store(false)
+		n.wantLast(t, time.Hour, 1)
 	})
 }
 

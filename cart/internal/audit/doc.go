@@ -10,6 +10,5 @@
 //
 // A pass is due a day after the previous one began. A running process measures that on the monotonic clock, and the wall
 // clock counts only for the time since the bookmark was saved. A wrong clock can therefore bring one pass forward, or
-// delay it by the time during which no process ran. Another pass follows an upgrade, because older releases
-// record their changes nowhere.
+// delay it by the time during which no process ran.
 package audit

@@ -164,11 +164,11 @@ func (w *world) review(_ context.Context, r Range) (Reviewed, error) {
 	return Reviewed{Cost: w.reviewCost * len(r.Stored)}, nil
 }
 
-// node is a process with an Auditor. It starts as an upgraded coordinator.
+// node is a process with an Auditor. It starts as a coordinator that has joined.
 type node struct {
 	*Auditor
-	follower, mixed, filling atomic.Bool
-	offset                   atomic.Int64 // of its wall clock
+	follower, joining, filling atomic.Bool
+	offset                     atomic.Int64 // of its wall clock
 }
 
 func (w *world) start(t *testing.T, rate int, offset time.Duration) *node {
@@ -180,7 +180,7 @@ func (w *world) start(t *testing.T, rate int, offset time.Duration) *node {
 		Clock:       clock.New(func() time.Time { return time.Now().Add(time.Duration(n.offset.Load())) }, nil, nil),
 		Logger:      slog.New(slog.DiscardHandler),
 		Coordinates: func() bool { return !n.follower.Load() },
-		Upgraded:    func() bool { return !n.mixed.Load() },
+		Joined:      func() bool { return !n.joining.Load() },
 		Filling:     n.filling.Load,
 		Regions:     w.regionNames, Compare: w.compare, Review: w.review,
 	})

@@ -21,8 +21,8 @@ const (
 	saveAgeEvery = 10 * time.Minute
 	// standBy is how long a node leaves a pass to another node that has advanced it.
 	standBy = 3 * syncEvery
-	// mixedAfter is how long Options.Upgraded must be false to mean an older release. It is also false while a node joins.
-	mixedAfter = 20 * time.Second
+	// joinWait is how long a periodic pass waits for Options.Joined.
+	joinWait = 20 * time.Second
 
 	syncTimeout     = 10 * time.Second
 	lastSyncTimeout = 500 * time.Millisecond // when the node stops
@@ -44,12 +44,12 @@ type loop struct {
 	savedAt  int64
 	nextSync int64
 	nextStep int64
-	upgraded int64 // when Options.Upgraded was last true, or the loop started
+	joined   int64 // when Options.Joined was last true, or the loop started
 }
 
 // Run audits whenever this node is the coordinator and a pass is due. It returns when the task group stops.
 func (a *Auditor) Run() {
-	l := loop{Auditor: a, walker: walker{o: &a.o}, savedAt: a.o.Clock.Elapsed(), upgraded: a.o.Clock.Elapsed()}
+	l := loop{Auditor: a, walker: walker{o: &a.o}, savedAt: a.o.Clock.Elapsed(), joined: a.o.Clock.Elapsed()}
 	wake, delay := a.wake.Next(), startDelay
 	if a.changed.Load() {
 		delay = 0
@@ -63,9 +63,9 @@ func (a *Auditor) Run() {
 
 // turn does the work that is due, and returns the time until the next turn.
 func (l *loop) turn() time.Duration {
-	upgraded := l.o.Upgraded()
-	if upgraded {
-		l.upgraded = l.o.Clock.Elapsed()
+	joined := l.o.Joined()
+	if joined {
+		l.joined = l.o.Clock.Elapsed()
 	}
 	if !l.o.Coordinates() {
 		l.resign(l.o.Tasks.Context(), syncTimeout)
@@ -78,19 +78,13 @@ func (l *loop) turn() time.Duration {
 	if !l.loaded {
 		return checkEvery
 	}
-	mixed := l.o.Clock.Elapsed()-l.upgraded >= int64(mixedAfter)
-	newlyMixed := mixed && !l.record.Mixed
-	if newlyMixed && l.countsAge() {
-		l.record.Mixed, l.dirty = true, true
-	}
-	versionsKnown := upgraded || mixed
-	if versionsKnown && l.due(upgraded) {
+	settled := joined || l.o.Clock.Elapsed()-l.joined >= int64(joinWait)
+	if settled && l.due() {
 		l.record.begin(l.now())
-		l.record.Mixed = mixed
 		l.began, l.dirty, l.walker = l.o.Clock.Elapsed(), true, walker{o: &l.o}
 	}
 	delay := checkEvery
-	if l.mayStep(versionsKnown) {
+	if l.mayStep(settled) {
 		if l.o.Clock.Elapsed() >= l.nextStep {
 			l.step()
 		}
@@ -100,9 +94,9 @@ func (l *loop) turn() time.Duration {
 	return delay
 }
 
-// mayStep reports whether the current pass can go on. A periodic pass waits until the nodes' versions are known and the
+// mayStep reports whether the current pass can go on. A periodic pass waits until the node has joined and the
 // region is filled.
-func (l *loop) mayStep(versionsKnown bool) bool {
+func (l *loop) mayStep(settled bool) bool {
 	p := &l.record.Current
 	switch {
 	case !l.proceeds(p):
@@ -110,16 +104,16 @@ func (l *loop) mayStep(versionsKnown bool) bool {
 	case p.Requested:
 		return true
 	}
-	return versionsKnown && !l.o.Filling()
+	return settled && !l.o.Filling()
 }
 
 // due reports whether a periodic pass is to begin.
-func (l *loop) due(upgraded bool) bool {
+func (l *loop) due() bool {
 	r := &l.record
 	switch {
 	case l.o.Rate == 0, r.Current.Requested:
 		return false
-	case r.newest().Number == 0, r.Mixed && upgraded:
+	case r.newest().Number == 0, r.Mixed:
 		return true
 	}
 	return r.Current.Number == 0 && l.o.Clock.Elapsed()-l.began >= int64(passEvery)

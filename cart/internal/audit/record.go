@@ -39,7 +39,7 @@ func (p *Pass) is(other *Pass) bool { return p.Number == other.Number && p.Began
 type record struct {
 	Current Pass `json:"current,omitzero"` // unfinished
 	Last    Pass `json:"last,omitzero"`    // the latest finished one
-	// Mixed means that an older release has run since the newest pass began, so that another is due after the upgrade.
+	// Mixed makes a pass due. Releases up to 0.11.0 set it if a node without review queues ran after the newest pass began.
 	Mixed bool `json:"mixed,omitempty"`
 
 	// When the wall clock showed Saved, the newest pass had begun Age ago.

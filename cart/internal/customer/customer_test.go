@@ -101,13 +101,11 @@ func (c *memoryCarts) LoadMerged(_ context.Context, id rules.ID, loaded func()) 
 	return nil, nil
 }
 
-func (c *memoryCarts) WatchMerged(rules.ID, *crdt.State) bool { return true }
-func (c *memoryCarts) HasFragments(rules.ID) bool             { return false }
-func (c *memoryCarts) Rank(rules.ID) int                      { return c.rank }
-func (*memoryCarts) StoreDown() bool                          { return false }
-func (c *memoryCarts) CaughtUp() bool                         { return !c.behind }
-func (*memoryCarts) Logged() <-chan struct{}                  { return nil }
-func (c *memoryCarts) SlotsGained() (<-chan struct{}, bool)   { return nil, true }
+func (c *memoryCarts) Rank(rules.ID) int                    { return c.rank }
+func (*memoryCarts) StoreDown() bool                        { return false }
+func (c *memoryCarts) CaughtUp() bool                       { return !c.behind }
+func (*memoryCarts) Logged() <-chan struct{}                { return nil }
+func (c *memoryCarts) SlotsGained() (<-chan struct{}, bool) { return nil, true }
 
 // shop is a Manager with its carts, and one customer called ann.
 type shop struct {
@@ -123,7 +121,6 @@ func newShop(t *testing.T) shop {
 		Carts: carts, Store: carts.db, SharedStore: true,
 		Clock: clock.New(nil, nil, nil), Tasks: tasks, Logger: slog.New(slog.DiscardHandler), Timeout: time.Second,
 		KnowsCluster: func() bool { return true },
-		Upgraded:     func() bool { return true },
 		Key:          func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	}), t, carts}
 }
@@ -241,7 +238,7 @@ func TestRetriedErasureUsesOneGeneration(t *testing.T) {
 	if want := new(rules.CustomerKey).CartID("ann", "EUR", 1); err != nil || next != want {
 		t.Errorf("the next cart is %v (%v), want %v", next, err, want)
 	}
-	if erased, err := s.ErasedCartIDs(t.Context(), "ann", false); err != nil || len(erased) != tombstones || !slices.Contains(erased, first) {
+	if erased, err := s.Tombstones(t.Context(), "ann"); err != nil || len(erased) != tombstones || !slices.Contains(erased, first) {
 		t.Errorf("got %d erased ids (%v), want %d", len(erased), err, tombstones)
 	}
 	if _, err := s.CurrencyOf(t.Context(), "bob", next); !errors.Is(err, rules.ErrNotFound) {

@@ -17,8 +17,7 @@
 // Late writes and strays are handled twice. A queue in memory reacts within 100 ms to the changes that this node sees.
 // The store's durable [store.CustomerQueue] covers crashes, and carts that are saved without passing through memory. An
 // entry is processed by the cart's first owner, or by each node that has a store of its own, and is removed only when
-// the result is saved. Earlier releases enqueue nothing. While they run, and with a store that has no queues, every
-// node therefore reviews all merged and customer carts. [Manager.Audit] finds what they left behind.
+// the result is saved. Releases before 0.3.0 enqueued nothing; [Manager.Audit] finds the work that they left in a store.
 //
 // A Manager writes carts only through [Carts], and knows nothing of how they are cached or replicated.
 package customer

@@ -37,9 +37,8 @@ func (m *Manager) Erase(ctx context.Context, customer string, want store.Durabil
 	}
 }
 
-// ErasedCartIDs returns the ids under which a customer's erasures have left tombstones, including their markers.
-// With expand, each marker is replaced by the ids of all carts that it stands for.
-func (m *Manager) ErasedCartIDs(ctx context.Context, customer string, expand bool) (erased []rules.ID, _ error) {
+// Tombstones returns the ids under which a customer's erasures have left tombstones, including their markers.
+func (m *Manager) Tombstones(ctx context.Context, customer string) (erased []rules.ID, _ error) {
 	key, err := m.KeyFor(customer)
 	if err != nil {
 		return nil, err
@@ -49,10 +48,6 @@ func (m *Manager) ErasedCartIDs(ctx context.Context, customer string, expand boo
 		states, err := m.peekAll(ctx, customer, ids)
 		if err != nil {
 			return nil, err
-		}
-		if marker := len(ids) - 1; expand && states[marker] != nil {
-			erased = append(erased, ids[:marker]...)
-			continue
 		}
 		before := len(erased)
 		for i, state := range states {

@@ -102,12 +102,6 @@ func (q *repairQueue) release(key repairKey) {
 	delete(q.queued, key)
 }
 
-func (q *repairQueue) len() int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.queued)
-}
-
 // runRepairs repairs queued carts as they become due, until the queue is empty.
 func (m *Manager) runRepairs() {
 	for waiting := m.repairs.take(nil); len(waiting) > 0; waiting = m.repairs.take(waiting) {

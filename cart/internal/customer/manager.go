@@ -39,11 +39,6 @@ type Carts interface {
 	// LoadMerged returns the durable state of a merged cart, or nil if the cart is missing, not merged or due to be
 	// purged. It calls loaded exactly once, after the load and before the cart can change again.
 	LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error)
-	// WatchMerged makes the service call [Manager.Changed] for a merged cart even while the cart is not in memory. It
-	// does nothing and returns false if this node does not own the cart.
-	WatchMerged(id rules.ID, state *crdt.State) (owned bool)
-	// HasFragments reports whether this node holds changes to a cart that it has not joined into the cart yet.
-	HasFragments(id rules.ID) bool
 
 	// Rank returns this node's position among the owners of a cart. It is 0 for the first owner or a standalone node.
 	Rank(id rules.ID) int
@@ -72,8 +67,6 @@ type Options struct {
 	// KnowsCluster reports whether this node has heard from the other nodes and regions, and all of them can replicate with
 	// it. Until then, a customer's carts and erasures may be in a place that it does not know.
 	KnowsCluster func() bool
-	// Upgraded reports whether all nodes are believed to add to the review queues.
-	Upgraded func() bool
 	// Key returns the key for deriving cart ids. If it is nil, there are only guests.
 	Key func() (*rules.CustomerKey, error)
 	// GuestErased, if not nil, is called before a merged cart is erased with its customer. An error postpones the
@@ -90,9 +83,6 @@ type Manager struct {
 	keyUsed atomic.Bool
 	repairs repairQueue
 	queue   queueStatus
-	// oldNodes is set while nodes of an earlier release run, which add nothing to the review queues.
-	oldNodes      atomic.Bool
-	oldNodesFound sched.Signal
 }
 
 // New returns a Manager. Its background work runs in o.Tasks, and stops with that group.

@@ -2,7 +2,6 @@ package customer
 
 import (
 	"context"
-	"errors"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -67,19 +66,4 @@ func (m *Manager) eraseIfMarked(ctx context.Context, id rules.ID, customer, curr
 	}
 	_, err := m.eraseCart(ctx, id, want, nil)
 	return true, err
-}
-
-// reviewCustomerCart schedules a check of a stored customer cart, unless a shared store shows that it has no marker.
-func (m *Manager) reviewCustomerCart(ctx context.Context, c store.Listed) {
-	if m.o.SharedStore {
-		customer, _ := rules.CustomerOf(c.State)
-		marker, ok := m.MarkerOf(customer, rules.CurrencyOf(c.State), c.ID)
-		if !ok || m.o.Carts.Rank(c.ID) > 0 {
-			return
-		}
-		if _, err := m.o.Store.Load(ctx, marker); errors.Is(err, rules.ErrNotFound) {
-			return
-		}
-	}
-	m.Appeared(c.ID, c.State)
 }

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	queueTick     = time.Second      // the shortest interval between two passes over the queue
-	idlePoll      = 30 * time.Second // the interval while nothing suggests that there are new entries
-	queuePageSize = 256
-	queueWorkers  = 4                // few, to leave the store's connections to requests
-	storeTimeout  = 10 * time.Second // for each call that reads or changes a queue
+	firstPassAfter = 100 * time.Millisecond // the delay of the first pass over the queue
+	queueTick      = time.Second            // the shortest interval between two passes
+	idlePoll       = 30 * time.Second       // the interval while nothing suggests that there are new entries
+	queuePageSize  = 256
+	queueWorkers   = 4                // few, to leave the store's connections to requests
+	storeTimeout   = 10 * time.Second // for each call that reads or changes a queue
 
 	// maxPostponed limits the failed entries whose backoff is remembered. Beyond it, passes are idlePoll apart instead.
 	maxPostponed = 10_000
@@ -46,13 +47,20 @@ type queueWorker struct {
 // Pending returns the number of entries that this node's last pass over the customer queue could not finish.
 func (m *Manager) Pending() int { return int(m.queue.pending.Load()) }
 
+// Review does the work that the repair queue loses in a crash, or never learns of, by processing the store's review queues.
+// It returns when the task group stops.
+func (m *Manager) Review() {
+	m.o.Tasks.Go(m.discardErasures)
+	m.runQueue()
+}
+
 // runQueue makes a pass over the customer queue at startup, whenever there may be new entries, and when a failed entry
 // is due. It returns when the task group stops.
 func (m *Manager) runQueue() {
 	w := queueWorker{Manager: m}
 	var due, enqueued int64
 	var gained, logged <-chan struct{}
-	for pause := reviewPause; m.o.Tasks.Sleep(pause); {
+	for pause := firstPassAfter; m.o.Tasks.Sleep(pause); {
 		count := m.o.Store.Enqueued(store.CustomerQueue)
 		pause = queueTick
 		mayHaveNewEntries := count != enqueued || sched.Closed(gained) || sched.Closed(logged)

@@ -67,7 +67,7 @@ func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.T
 	errs := make([]error, len(page))
 	sched.ForEach(m.scheduler(), sched.FanOut, len(page), func(i int) {
 		// The purge that follows deletes the only record of the cart's guests.
-		if guests := rules.Guests(page[i].State, time.Time{}); len(guests) > 0 && m.ReportsGuests() {
+		if guests := rules.Guests(page[i].State, time.Time{}); len(guests) > 0 && m.o.ForgettingGuests != nil {
 			_, errs[i] = m.o.ForgettingGuests(ctx, page[i].State, guests)
 			if errs[i] != nil {
 				return
@@ -85,14 +85,4 @@ func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.T
 		m.o.Logger.Warn("cannot empty some expired customer carts; retrying at the next purge", "carts", len(errs), "error", errs[0])
 	}
 	return len(page) - len(errs)
-}
-
-// ReportsGuests reports whether a customer cart is swept only after [Options.ForgettingGuests] has accepted its guests.
-func (m *Manager) ReportsGuests() bool { return m.o.ForgettingGuests != nil }
-
-// Expired returns a page of the stored customer carts that have expired, like [store.Lister].
-func (m *Manager) Expired(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
-	now := m.o.Clock.Moment()
-	before := now.Add(now.Doubt - rules.CustomerTimeToLive)
-	return m.o.Store.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: before, After: after, Limit: sweepPageSize})
 }

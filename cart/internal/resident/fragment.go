@@ -227,9 +227,6 @@ func (t *Table) joinFragmentsLocked(r *Cart) {
 
 var errPartial = errors.New("cart: this node has only part of the cart and cannot fetch the rest")
 
-// HasFragments reports whether this node holds changes to a cart that it has not joined into the cart yet.
-func (t *Table) HasFragments(id rules.ID) bool { return t.shard(id).hasFragments(id) }
-
 func (sh *shard) hasFragments(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -196,9 +196,6 @@ func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
 	sh.unindexLocked(id)
 }
 
-// Owns reports whether this node owns a cart's slot.
-func (t *Table) Owns(id rules.ID) bool { return t.shard(id).owns(id) }
-
 // OwnsAll reports whether this node owns every slot.
 func (t *Table) OwnsAll() bool {
 	own := allOfShard

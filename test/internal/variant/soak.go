@@ -17,7 +17,6 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/checkout", "Retention", "2 * time.Minute"},
 	{"cart/checkout", "purgePause", "5 * time.Second"},
 	{"cart/postgres", "maxCachedRows", "256"}, // a cache that would take an hour to fill
-	{"cart/internal/customer", "reviewEvery", "time.Minute"},
 	{"cart/internal/purge", "RoundTicks", "5"},
 	{"cart/internal/purge", "LargePurgeDelay", "10 * time.Second"},
 	{"cart/internal/purge", "scrubEvery", "time.Minute"},
