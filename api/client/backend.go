@@ -81,15 +81,15 @@ type call struct {
 
 // fetch makes a call, and decodes the response's body.
 func fetch[T any](ctx context.Context, b *BackEnd, c call) (*T, error) {
-	response, body, err := b.send(ctx, c)
+	header, body, err := b.send(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	result := new(T)
 	if err := json.Unmarshal(body, result); err != nil {
-		return nil, fmt.Errorf("%s %s: cannot decode the response with status %d: %w", c.method, c.path, response.StatusCode, err)
+		return nil, fmt.Errorf("%s %s: cannot decode the response: %w", c.method, c.path, err)
 	}
-	setContext(result, response.Header)
+	setContext(result, header)
 	return result, nil
 }
 
@@ -99,16 +99,22 @@ func perform(ctx context.Context, b *BackEnd, c call) error {
 	return err
 }
 
-func (b *BackEnd) send(ctx context.Context, c call) (*http.Response, []byte, error) {
+// send makes a call, and returns the header and the body of the response.
+func (b *BackEnd) send(ctx context.Context, c call) (http.Header, []byte, error) {
 	r, err := b.request(ctx, c)
 	if err != nil {
 		return nil, nil, err
 	}
 	response, body, err := sender{http: b.HTTP, patience: b.Patience, route: b.nodes.route()}.send(r)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Cart != nil && response != nil {
+	if response == nil {
+		return nil, nil, err
+	}
+	defer response.Body.Close()
+
+	if p, ok := errors.AsType[*Problem](err); ok && p.Cart != nil {
 		setContext(p.Cart, response.Header)
 	}
-	return response, body, err
+	return response.Header, body, err
 }
 
 // request builds the request of a call, without a node's address.

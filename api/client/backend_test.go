@@ -66,7 +66,7 @@ func newBackEnd(t *testing.T) *client.BackEnd {
 	sales := check(ledger.Open(ctx, dir, sqlledger.Options{}))
 	checkouts := checkout.New(checkout.Options{Carts: carts, Ledger: sales})
 	payments := payment.New(payment.Options{Checkouts: checkouts, Ledger: sales, Endpoint: noProvider{}})
-	t.Cleanup(func() { must(errors.Join(carts.Close(context.Background()), sales.Close())) })
+	t.Cleanup(func() { must(errors.Join(carts.Close(context.WithoutCancel(ctx)), sales.Close())) })
 
 	key := api.NewKey()
 	keys := check(api.ParseKeys(api.KeyLine(key, api.Storefront, "")))

@@ -174,7 +174,11 @@ func (b *browser) request(state string) *http.Request {
 func (b *browser) send(state string, handle handler) ([]*http.Cookie, error) {
 	w := httptest.NewRecorder()
 	err := handle(b.t.Context(), b.store.Shopper(w, b.request(state), b.customer))
-	return w.Result().Cookies(), err //nolint:bodyclose // a recorder has no connection
+	var cookies []*http.Cookie
+	for _, line := range w.Header().Values("Set-Cookie") {
+		cookies = append(cookies, check(http.ParseSetCookie(line)))
+	}
+	return cookies, err
 }
 
 func (b *browser) post(state string, handle handler) error {

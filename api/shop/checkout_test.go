@@ -51,7 +51,7 @@ func TestOrderFormThatIsSubmittedAgainGetsTheOrder(t *testing.T) {
 }
 
 func TestCheckoutsOfOthersAreNotFound(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	withSite(t, func(_ *testing.T, s *site) {
 		owner, customer := s.guest(mug), s.guest(mug)
 		customer.customer = "ben"
 		page := owner.page()

@@ -54,6 +54,7 @@ func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
 
 // Quote is like [Shopper.Cart], but brings the prices up to date, and adds the total with its discounts, shipping and tax. Show the
 // quote's messages too: one with [client.SeverityError] prevents a checkout. Its total is nil if a price is unknown.
+// If the quote has Prices, show those and its Subtotal instead of the cart's.
 //
 // To buy only some lines, pass their IDs. An empty list that is not nil is rejected.
 func (s *Shopper) Quote(ctx context.Context, lineItemIDs ...string) (*client.QuotedCart, error) {

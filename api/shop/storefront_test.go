@@ -120,7 +120,7 @@ func TestDamagedCookieIsNoCart(t *testing.T) {
 }
 
 func TestCookieThatIsSentTwiceIsOneCart(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	withSite(t, func(_ *testing.T, s *site) {
 		b := s.guest(mug)
 		b.header.Set("Cookie", b.jar.Cookies(shopURL)[0].String())
 		b.wantLines("MUG=1")
@@ -130,7 +130,7 @@ func TestCookieThatIsSentTwiceIsOneCart(t *testing.T) {
 
 func TestGoneCartIsReplaced(t *testing.T) {
 	for status, problemType := range map[int]string{404: client.ProblemCartNotFound, 410: client.ProblemCartExpired} {
-		withSite(t, func(t *testing.T, s *site) {
+		withSite(t, func(_ *testing.T, s *site) {
 			b := s.guest(mug)
 			id := b.cart().ID
 			gone := func(r *http.Request) bool { return strings.Contains(r.URL.Path, id) }
@@ -177,7 +177,7 @@ func TestReadsSendTheContextOfTheLastWrite(t *testing.T) {
 }
 
 func TestWriteWithLostResponsesCountsOnce(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	withSite(t, func(_ *testing.T, s *site) {
 		b := s.guest(mug)
 		lost := 0
 		s.intercept = func(r *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
@@ -274,7 +274,7 @@ func TestForms(t *testing.T) {
 }
 
 func TestFormFromBeforeALogin(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	withSite(t, func(_ *testing.T, s *site) {
 		b := s.guest(mug)
 		page, line := b.page(), b.cart().LineItems[0]
 		b.customer = "ada"
@@ -379,7 +379,7 @@ func TestFailedMergeKeepsTheGuestCart(t *testing.T) {
 }
 
 func TestCurrenciesKeepTheirOwnCarts(t *testing.T) {
-	withSite(t, func(t *testing.T, s *site) {
+	withSite(t, func(_ *testing.T, s *site) {
 		euro := s.guest(mug)
 		dollar := *euro
 		dollar.store = s.storefront("USD")

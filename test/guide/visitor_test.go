@@ -27,12 +27,18 @@ func newVisitor(t *testing.T, shopURL string) *visitor {
 	cookies, err := cookiejar.New(nil)
 	harness.NoError(t, err)
 	v := &visitor{t: t, browser: &http.Client{Jar: cookies}}
-	v.show(v.browser.Get(shopURL)) //nolint:bodyclose // show closes it
+	v.load(http.MethodGet, shopURL, nil)
 	return v
 }
 
-func (v *visitor) show(response *http.Response, err error) {
+// load sends a request, follows its redirects, and makes the response the current page.
+func (v *visitor) load(method, address string, values url.Values) {
 	v.t.Helper()
+	r, err := http.NewRequestWithContext(v.t.Context(), method, address, strings.NewReader(values.Encode()))
+	harness.NoError(v.t, err)
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+
+	response, err := v.browser.Do(r)
 	harness.NoError(v.t, err)
 	defer response.Body.Close()
 	page, err := io.ReadAll(response.Body)
@@ -48,7 +54,7 @@ func (v *visitor) resolve(path string) string {
 
 func (v *visitor) open(path string) {
 	v.t.Helper()
-	v.show(v.browser.Get(v.resolve(path))) //nolint:bodyclose // show closes it
+	v.load(http.MethodGet, v.resolve(path), nil)
 }
 
 var (
@@ -85,7 +91,7 @@ func (v *visitor) submit(f form, entered ...string) {
 	for i := 0; i < len(entered); i += 2 {
 		f.values.Set(entered[i], entered[i+1])
 	}
-	v.show(v.browser.PostForm(f.action, f.values)) //nolint:bodyclose // show closes it
+	v.load(http.MethodPost, f.action, f.values)
 }
 
 // press submits the form that contains text.
