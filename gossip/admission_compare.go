@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"crypto/tls"
 	"maps"
 	"slices"
 	"strings"
@@ -67,15 +66,9 @@ func (a *admission) dial(with samedb.Process) error {
 	}
 	defer func() { _ = raw.Close() }()
 	defer context.AfterFunc(n.run, func() { _ = raw.Close() })()
-	id := n.links.credentials()
-	config := id.client(with.Start, compareProtocol)
-	config.VerifyConnection = nil // the start id is checked below, so that a successor at this address logs no failed handshake
-	conn, err := id.handshake(connecting, tls.Client(raw, config))
+	conn, err := n.links.credentials().dial(connecting, raw, with.Start, compareProtocol)
 	if err != nil {
 		return err
-	}
-	if conn.peer != with.Start {
-		return errIdentity
 	}
 	return a.compare(conn)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	"cartd/gossip/replication"
@@ -31,7 +32,7 @@ type handshakeResult struct {
 func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, peer uint64) (*link, error) {
 	id := ls.credentials()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, err := id.handshake(ctx, tls.Client(raw, id.client(peer, linkProtocol)))
+	conn, err := id.dial(ctx, raw, peer, linkProtocol)
 	var in handshakeResult
 	if err == nil {
 		in, err = ls.exchangeHellos(conn, ours)
@@ -58,6 +59,11 @@ func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, se
 	var in handshakeResult
 	if err == nil && !isOther {
 		in, err = ls.exchangeHellos(conn, ours)
+		if isHangUp(err) { // a node has dialed this one's predecessor
+			ls.halfOpen.remove(raw)
+			stop()
+			return
+		}
 	}
 	if !ls.halfOpen.remove(raw) {
 		return // evicted: already closed and counted
@@ -113,12 +119,23 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 	return in, conn.SetDeadline(time.Time{})
 }
 
+// isHangUp reports whether the peer has closed the connection between two messages.
+func isHangUp(err error) bool {
+	_, isNetError := errors.AsType[*net.OpError](err)
+	isReset := isNetError && !errors.Is(err, os.ErrDeadlineExceeded)
+	return isReset || errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe)
+}
+
 // reject classifies and counts a failed connection. It ignores expected failures: shutdown, a key removal, a refusal
-// that admission has logged, and disagreement about which nodes are bridges.
+// that admission has logged, disagreement about which nodes are bridges, and a peer's restart.
 func (ls *links) reject(conn net.Conn, err error) {
 	if errors.Is(err, errBridge) {
 		return
 	}
+	if other, ok := errors.AsType[otherProcessError](err); ok && !ls.rejections.outlastsRestart(other.want) {
+		return
+	}
+
 	var (
 		record tls.RecordHeaderError
 		verify *tls.CertificateVerificationError

@@ -101,7 +101,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 			newCaller(t, GenerateKey(), 7).greet(conn)
 		}},
 		{"trust in another key", linkCertificate, func(t *testing.T, conn net.Conn) {
-			tryHandshake(tls.Client(conn, newCaller(t, GenerateKey(), 7).client(1<<63, linkProtocol)))
+			_, _ = newCaller(t, GenerateKey(), 7).dial(t.Context(), conn, 1<<63, linkProtocol)
 		}},
 		{"nothing", linkSilent, func(_ *testing.T, conn net.Conn) { readUntilClosed(conn) }},
 		{"end", linkSilent, func(*testing.T, net.Conn) {}},
@@ -300,7 +300,7 @@ func TestRightKeyWrongProcess(t *testing.T) {
 			tryHandshake(tls.Server(there, server.server()))
 		}()
 		defer here.Close()
-		err = tls.Client(here, client.client(9, linkProtocol)).Handshake()
+		_, err = client.dial(t.Context(), here, 9, linkProtocol)
 		if want := fmt.Sprintf("got start id %s, want %s", formatStart(8), formatStart(9)); !errors.Is(err, errIdentity) || !containsText(err, want) {
 			t.Errorf("%v", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -136,19 +137,27 @@ func (id *credentials) server() *tls.Config {
 	return c
 }
 
-// client returns the TLS configuration for dialing the process with start id peer.
-func (id *credentials) client(peer uint64, protocol string) *tls.Config {
+// otherProcessError says that another process of the cluster has answered at a peer's address.
+type otherProcessError struct{ got, want uint64 }
+
+func (e otherProcessError) Error() string {
+	return fmt.Sprintf("%v: got start id %s, want %s", errIdentity, formatStart(e.got), formatStart(e.want))
+}
+
+func (otherProcessError) Unwrap() error { return errIdentity }
+
+// dial authenticates an outgoing connection to the process with start id peer, as handshake does. It checks the start id after the
+// handshake, so that a successor at the peer's address sees no rejected certificate.
+func (id *credentials) dial(ctx context.Context, raw net.Conn, peer uint64, protocol string) (authConn, error) {
 	c := id.config(protocol)
 	c.RootCAs = id.pool
 	c.ServerName = serverName
-	c.VerifyConnection = func(s tls.ConnectionState) error {
-		start, err := startOf(s)
-		if err == nil && start != peer {
-			err = fmt.Errorf("%w: got start id %s, want %s", errIdentity, formatStart(start), formatStart(peer))
-		}
-		return err
+
+	conn, err := id.handshake(ctx, tls.Client(raw, c))
+	if err == nil && conn.peer != peer {
+		return authConn{}, otherProcessError{got: conn.peer, want: peer}
 	}
-	return c
+	return conn, err
 }
 
 func (id *credentials) config(protocols ...string) *tls.Config {

@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"sync"
 	"time"
@@ -56,6 +57,9 @@ var reasons = []reason{
 // flood the log.
 const rejectionLogInterval = 10 * time.Second
 
+// restartGrace is longer than nodes keep dialing a process that has died.
+const restartGrace = 2 * time.Minute
+
 // rejections counts rejected network input by reason. It is safe for concurrent use.
 type rejections struct {
 	logger *slog.Logger
@@ -64,10 +68,15 @@ type rejections struct {
 	counts map[reason]uint64
 	last   time.Time // time of the latest rejection
 	logged map[reason]time.Time
+
+	replaced map[uint64]span // by start id, when another process answered at its address
 }
+
+type span struct{ first, last time.Time }
 
 func newRejections(logger *slog.Logger) *rejections {
 	r := &rejections{logger: logger, counts: make(map[reason]uint64), logged: make(map[reason]time.Time)}
+	r.replaced = make(map[uint64]span)
 	for _, why := range reasons {
 		r.counts[why] = 0
 	}
@@ -104,6 +113,22 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 	log.Warn("gossip: rejected a connection or message; carts are not affected; " +
 		"if this persists, check the sender's key, --join and --region, or close the ports to outsiders")
+}
+
+// outlastsRestart notes that another process has answered for a peer, and reports whether a restart can no longer explain that.
+func (r *rejections) outlastsRestart(peer uint64) bool {
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.replaced, func(_ uint64, s span) bool { return now.Sub(s.last) > restartGrace })
+
+	s, seen := r.replaced[peer]
+	if !seen {
+		s.first = now
+	}
+	s.last = now
+	r.replaced[peer] = s
+	return now.Sub(s.first) > restartGrace
 }
 
 // snapshot returns the count for each reason and the time of the latest rejection.

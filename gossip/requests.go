@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -269,7 +268,7 @@ func (n *Node) dialRequests(ctx context.Context, start uint64) (*requestConn, er
 		return nil, err
 	}
 	id := n.links.credentials()
-	conn, err := id.handshake(ctx, tls.Client(raw, id.client(start, requestProtocol)))
+	conn, err := id.dial(ctx, raw, start, requestProtocol)
 	if err != nil && ctx.Err() == nil {
 		n.links.reject(raw, err)
 	}
