@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,17 +20,20 @@ const (
 const lateOrdersFlag = "fail-on-late-orders"
 
 func membersCommand(environ []string) *cobra.Command {
-	cmd := statusQueryCommand(environ, &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "Show a region's nodes as one node sees them",
 		Long: "Show a region's nodes and links as the queried node sees them. That node is listed first. With several --admin\n" +
 			"addresses, each node gets its own table. Exit with 1 if a node does not respond.",
-	}, func(w io.Writer, readings []status.Reading) error {
+	}
+	statusQueryCommand(environ, cmd, func(w io.Writer, readings []status.Reading) error {
+		// Only a node itself knows its release.
+		region := status.Answers(withPeers(cmd.Context(), slices.Clone(readings)))
 		for i, r := range status.Answers(readings) {
 			if i > 0 {
 				fmt.Fprintln(w)
 			}
-			status.WriteMembers(w, r.Status)
+			status.WriteMembers(w, r.Status, region)
 		}
 		return status.Failures(readings)
 	})
@@ -45,7 +49,7 @@ func statusCommand(environ []string) *cobra.Command {
 		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
 			"the queried nodes, so pass --all to check a whole region. That reports a lost node for a minute. To keep\n" +
 			"reporting it, list every node in --admin instead.\n\n" +
-			"Settings that differ between the queried nodes are listed too. Only a different database changes the exit code.\n\n" +
+			"Releases and settings that differ between the queried nodes are listed too. Only a different database changes the exit code.\n\n" +
 			"Exit codes: 0 ok, 3 at risk (writes are accepted and safe, but one more failure may change that), 4 failing (a\n" +
 			"node rejects writes), 1 no node responds, 2 invalid flags.",
 	}, func(w io.Writer, readings []status.Reading) error {

@@ -9,19 +9,22 @@ import (
 	"cartd/gossip/replication"
 )
 
-// WriteMembers prints a table of the region's nodes and their links, as seen by the node that doc describes.
-func WriteMembers(w io.Writer, doc *Document) {
+// WriteMembers prints a table of the region's nodes and their links, as seen by the node that doc describes. Their releases
+// come from the readings in up.
+func WriteMembers(w io.Writer, doc *Document, up []Reading) {
 	if doc.Node == nil {
 		fmt.Fprintln(w, "This node is standalone: it has no cluster key.")
 		return
 	}
-	t := newTable(w, "NAME", "REGION", "ZONE", "STATE", "API", "LINK", "ROUND TRIP", "BACKLOG", "CLOCK")
+	t := newTable(w, "NAME", "REGION", "ZONE", "STATE", "API", "LINK", "ROUND TRIP", "BACKLOG", "CLOCK", "RELEASE")
 	links := make(map[string]Link)
 	for _, l := range doc.Links {
 		links[l.StartID] = l
 	}
 	row := func(m Member, link ...string) {
-		t.row(append([]string{m.Name, m.Region, m.Zone, m.stateColumn(), m.APIAddress}, link...)...)
+		var cells [4]string
+		copy(cells[:], link)
+		t.row(m.Name, m.Region, m.Zone, m.stateColumn(), m.APIAddress, cells[0], cells[1], cells[2], cells[3], releaseAt(up, m.StartID))
 	}
 	row(*doc.Node, "this node")
 	for _, m := range doc.Members {
@@ -40,6 +43,10 @@ func WriteMembers(w io.Writer, doc *Document) {
 		}
 	}
 	t.flush()
+
+	for _, f := range compareReleases(up) {
+		fmt.Fprintln(w, f.Says)
+	}
 }
 
 // linkColumns returns the LINK, ROUND TRIP, BACKLOG and CLOCK cells for a link.

@@ -53,9 +53,15 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 		}
 	}
 	var lines []string
-	withEnds := 3*len(groups) <= maxFindingLines
+	problems := slices.DeleteFunc(slices.Clone(groups), func(g group) bool { return g.Level == OK })
 	for _, g := range groups {
-		lines = append(lines, g.lines(len(all), withEnds)...)
+		sharing := groups
+		if g.Level != OK { // notes come last, and must not shorten a problem
+			sharing = problems
+		}
+		withEnd := 3*len(sharing) <= maxFindingLines
+
+		lines = append(lines, g.lines(len(all), withEnd)...)
 		if len(lines) > maxFindingLines {
 			lines = append(lines[:maxFindingLines-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
 			break
@@ -90,7 +96,7 @@ type group struct {
 }
 
 // groupFindings groups the similar findings of all nodes, adds findings for the nodes that did not respond and for
-// settings that differ, and sorts the result worst first.
+// releases and settings that differ, and sorts the result worst first.
 func groupFindings(up, all []Reading) (groups []group) {
 	add := func(f Finding, at string) {
 		same := func(g group) bool {
@@ -112,7 +118,7 @@ func groupFindings(up, all []Reading) (groups []group) {
 			add(Finding{Level: AtRisk, About: "no answer", Says: r.Err.Error()}, "")
 		}
 	}
-	for _, f := range compareSettings(up) {
+	for _, f := range slices.Concat(compareReleases(up), compareSettings(up)) {
 		add(f, "")
 	}
 	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Compare(b.Level, a.Level) })
@@ -133,8 +139,11 @@ func similar(a, b string) bool {
 	})
 }
 
+// aboutDatabases lists the subjects of the findings that end in the error of a database.
+var aboutDatabases = []string{"database", "disk", "ledger"}
+
 // lines formats the finding in at most two lines. If withEnd is set, a longer finding gets a third line with its end,
-// where a wrapped error has its cause. Advice to give up a region is never shortened, because it is unsafe without its
+// where a wrapped error has its cause. Otherwise a finding about a database has its end in the second line. Advice to give up a region is never shortened, because it is unsafe without its
 // conditions. asked is the number of queried nodes.
 func (g group) lines(asked int, withEnd bool) []string {
 	where := ""
@@ -163,14 +172,19 @@ func (g group) lines(asked int, withEnd bool) []string {
 		return lines
 	case strings.Contains(g.Says, forgetCommand), strings.Contains(g.Says, checkSales):
 		return lines
-	case !withEnd:
+	case !withEnd && !slices.Contains(aboutDatabases, g.About):
 		return []string{lines[0], lines[1] + " …"}
+	}
+
+	start := []string{lines[0], lines[1] + " …"}
+	if !withEnd {
+		start = []string{lines[0] + " …"}
 	}
 	end := strings.Fields(strings.Join(lines[len(lines)-2:], " "))
 	for margin+utf8.RuneCountInString(strings.Join(end, " ")) > screenWidth {
 		end = end[1:]
 	}
-	return []string{lines[0], lines[1] + " …", strings.Repeat(" ", margin) + strings.Join(end, " ")}
+	return append(start, strings.Repeat(" ", margin)+strings.Join(end, " "))
 }
 
 func writeNodes(w io.Writer, up []Reading) {

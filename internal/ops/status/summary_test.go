@@ -173,3 +173,27 @@ func TestLongFindingKeepsItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestDatabaseErrorKeepsItsCauseAmongManyFindings(t *testing.T) {
+	const cause = `FATAL: database "cartd" does not exist (SQLSTATE 3D000)`
+	for name, more := range map[string]func(*Document){
+		"notes": func(doc *Document) {
+			doc.Refused.Network["gossip-key"], doc.Refused.Crossings, doc.Store.Newer = 1, 1, 1
+		},
+		"problems": func(doc *Document) {
+			doc.Store.Damaged, doc.Store.Mixed, doc.Clock.Offset = 3, true, 30
+		},
+	} {
+		doc := healthy()
+		databaseDown(doc)
+		doc.Store.LastError = "failed to connect to `user=cartd database=cartd`: " + strings.Repeat("db.eu-central-1.example.com:5432 (10.20.30.40): ", 3) + cause
+		more(doc)
+
+		var b bytes.Buffer
+		all := []Reading{{Address: "10.0.0.1:8081", Status: doc}}
+		WriteSummary(&b, all, all)
+		if text := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(text, "unreachable for") || !strings.Contains(text, cause) {
+			t.Errorf("beside %s, the start or the end of the error is missing:\n%s", name, &b)
+		}
+	}
+}
