@@ -26,7 +26,10 @@ const (
 	maxLedgerTimeout = 10 * time.Second
 )
 
-var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
+var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + whyLedgerURL)
+
+const whyLedgerURL = ", because these nodes do not share a database; " +
+	"set it on all nodes to one PostgreSQL database, which for several regions is usually the --database-url of the first"
 
 // checkoutConfig holds the flags for the ledger, checkouts and webhooks.
 type checkoutConfig struct {

@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errNoLedgerForPayments  = errors.New("--" + paymentURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
+	errNoLedgerForPayments  = errors.New("--" + paymentURLFlag + " needs --" + ledgerURLFlag + whyLedgerURL)
 	errNoWebhookForPayments = errors.New("--" + paymentURLFlag + " needs --" + webhookURLFlag +
 		", because the shop would not be told of paid orders; set it to the shop's receiver of orders")
 )

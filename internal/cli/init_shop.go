@@ -41,7 +41,15 @@ func (s *shopFlags) flags(f *pflag.FlagSet) {
 }
 
 // plan validates the flags. It returns nil without --shop.
-func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.Shop, error) {
+func (s *shopFlags) plan(p setup.Plan, given func(flag string) bool) (*setup.Shop, error) {
+	if given("add-to") {
+		return s.planProxy(p, given)
+	}
+
+	nodes := p.Nodes
+	if p.InPlace { // the nodes need no proxy
+		nodes = nil
+	}
 	if !given("shop") {
 		for _, name := range flagsThatNeedShop {
 			if given(name) {
@@ -59,7 +67,12 @@ func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.S
 	}
 	public, ok := parseSite(s.url)
 	isTrial := ok && len(nodes) == 0 && origin.Scheme == "http" && isLocalNode(public)
-	isPublic := ok && public.Scheme == "https"
+	isRehearsal := p.InPlace && len(p.Nodes) > 0
+	isPublic := ok && public.Scheme == "https" && !isRehearsal
+	if isRehearsal && !isTrial {
+		return nil, errors.New("--in-place with --nodes is for a rehearsal on this machine; " +
+			"use a --shop like http://127.0.0.1:8000, and a node's address as --url, such as http://127.0.0.1:8080")
+	}
 	if !isPublic && !isTrial {
 		return nil, fmt.Errorf("--url is %q; it must be an HTTPS address without a path, such as https://carts.shop.example, "+
 			"or http://127.0.0.1:8080 for one node with a --shop like http://127.0.0.1:8000", s.url)
@@ -74,6 +87,27 @@ func (s *shopFlags) plan(nodes []string, given func(flag string) bool) (*setup.S
 	return &setup.Shop{Origin: origin.String(), URL: public, Proxies: s.proxies, Quote: !s.noQuote, Payment: !s.noPayment, Login: !s.noLogin}, nil
 }
 
+// planProxy validates the flags of a region that is added to a shop. It returns nil if they describe no proxy.
+func (s *shopFlags) planProxy(p setup.Plan, given func(flag string) bool) (*setup.Shop, error) {
+	for _, name := range []string{"shop", "no-quote", "no-payment", "no-login"} {
+		if given(name) {
+			return nil, fmt.Errorf("--%s contradicts --add-to, because all regions have the settings of the same shop", name)
+		}
+	}
+	if !given("url") && !given("proxy") {
+		return nil, nil
+	}
+
+	public, ok := parseSite(s.url)
+	switch {
+	case p.InPlace:
+		return nil, errors.New("--url and --proxy contradict --add-to with --in-place, because a rehearsal has no proxy")
+	case !ok || public.Scheme != "https" || !given("proxy"):
+		return nil, errors.New("for the new region's HAProxy, set both --proxy, such as 10.1.0.2, and an HTTPS --url, such as https://carts.shop.example")
+	}
+	return &setup.Shop{URL: public, Proxies: s.proxies}, s.checkRegion(p.Nodes)
+}
+
 // isLocalNode reports whether a node on this machine can listen at u without a proxy.
 func isLocalNode(u *url.URL) bool {
 	isLocal := u.Hostname() == "127.0.0.1" || u.Hostname() == "localhost"
@@ -84,7 +118,7 @@ func isLocalNode(u *url.URL) bool {
 func (s *shopFlags) checkRegion(nodes []string) error {
 	switch {
 	case len(nodes) == 0 && len(s.proxies) > 0:
-		return errors.New("--proxy needs --nodes; a single node trusts the proxy on its own machine")
+		return errors.New("--proxy needs --nodes on other machines; a node on this one trusts the proxy here")
 	case len(nodes) > 0 && len(s.proxies) == 0:
 		return errors.New("--shop with --nodes needs --proxy, the IP address from which HAProxy connects to the nodes, such as 10.0.0.2")
 	}

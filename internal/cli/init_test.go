@@ -118,8 +118,8 @@ func TestInitRegion(t *testing.T) {
 	}
 	// The commented settings are valid too, apart from the one that replaces another.
 	settings = strings.ReplaceAll(strings.ReplaceAll(settings, "#CARTD_", "CARTD_"), "\nCARTD_CATALOG_URL", "\n#")
-	if c := mustConfig(t, "", variablesOf(t, settings)...); c.Cluster.Region != "local" || c.Cluster.WANListen != "[fd00::8]:7948" {
-		t.Errorf("got region %q at %q, want local at the node's address", c.Cluster.Region, c.Cluster.WANListen)
+	if c := mustConfig(t, "", variablesOf(t, settings)...); c.Cluster.Region != "local" {
+		t.Errorf("got region %q, want local", c.Cluster.Region)
 	}
 }
 
@@ -142,7 +142,7 @@ func TestInitChangesNothingOnError(t *testing.T) {
 		"--nodes 10.0.0.7:7946" + database:            "without a port",
 		"--nodes .." + database:                       "--nodes has",
 		"--nodes a,a" + database:                      "twice",
-		"--nodes a --in-place" + database:             "contradicts",
+		"--nodes a --in-place" + database:             "such as 127.0.0.1:8080",
 		"--nodes a --region e/u" + database:           "--region is",
 	} {
 		code, _, got := cartd(t, append([]string{"init", dir}, strings.Fields(args)...)...)

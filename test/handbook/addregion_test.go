@@ -2,7 +2,10 @@ package handbook
 
 import (
 	"fmt"
-	"regexp"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,72 +15,103 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// addRegion adds a region whose ledger is wrong at first. The page's checks must show that before the region starts.
+// addRegion adds a region to a running one, and edits no setting.
 func addRegion(t *testing.T, o *handbook.Operator) {
-	eu := []string{"10.0.0.7", "10.0.0.8"}
-	us := []string{"10.0.0.17", "10.0.0.18"}
-	euURL := pgtest.New(t)
-	usURL := pgtest.New(t)
+	eu := []string{"10.0.0.7", "10.0.0.8", "10.0.0.9"}
+	us := []string{"10.0.0.17", "10.0.0.18", "10.0.0.19"}
 	f := newFleet(t, o)
 	section := o.Section("Add a region")
 
-	prepare := func(flags string, hosts, others []string, database, ledger string) {
-		settings, _, _ := strings.Cut(section.Block("CARTD_"), "postgres://")
-		o.Set("SETTINGS", strings.Replace(settings, "nodes.us.example", others[0], 1)+"'"+ledger+"'")
-		o.Start(fmt.Sprintf(`rm -rf cartd-setup
-			cartd init %s --nodes %s --database-url '%s'
-			cp products.csv cartd-setup/etc
-			echo "$SETTINGS" >> cartd-setup/etc/cartd.env`, flags, strings.Join(hosts, ","), database)).Succeeds()
-	}
-	start := func(hosts []string) {
-		for _, host := range hosts {
-			harness.NoError(t, f.install(host, []string{"cartd-setup/etc/", "cartd-setup/" + host + "/"}))
-			f.start(host)
-		}
+	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
+	o.Start("cartd init --region eu --nodes " + strings.Join(eu, ",") + "; cp products.csv cartd-setup/etc").Succeeds()
+	running := make(map[string]*handbook.Job)
+	for _, host := range eu {
+		harness.NoError(t, f.install(host, []string{"cartd-setup/etc/", "cartd-setup/" + host + "/"}))
+		running[host] = f.start(host)
 	}
 
-	prepare("--region eu", eu, us, euURL, euURL)
-	start(eu)
-	o.Start("mv cartd-setup first").Succeeds()
+	o.StandIn("rsync", func(args ...string) error {
+		host, path, isUpload := strings.Cut(strings.TrimPrefix(args[len(args)-1], "root@"), ":")
+		switch {
+		case !isUpload:
+			o.Start("cp -aT cartd-setup/etc " + args[len(args)-1]).Succeeds()
+			return nil
+		case path == "/etc/cartd/cartd.env":
+			o.Start("mkdir -p upload; cp " + args[len(args)-2] + " upload/cartd.env").Succeeds()
+			return f.install(host, []string{"upload/"})
+		}
+		return f.install(host, args[len(args)-3:len(args)-1])
+	})
+	o.StandIn("ssh", func(args ...string) error {
+		if !slices.Equal(args[1:], enableUnit) {
+			return fmt.Errorf("unexpected command %q", args)
+		}
+		f.start(strings.TrimPrefix(args[0], "root@"))
+		return nil
+	})
+
+	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
+	section.Run("cartd init")
+	section.Run("region-eu.env")
+	for _, host := range eu {
+		o.Start("kill $(cat " + filepath.Join(o.Host(host), "pid") + ")").Succeeds()
+		running[host].Succeeds()
+		f.start(host)
+	}
+	f.sell(eu[0], eu[1], 0)
 
 	o.Set("NODES", f.address(eu[0]))
 	section.Shows(section.Run("/dev/tcp"), "open")
 	o.Set("NODES", f.address(us[0]))
 	section.Shows(section.Run("/dev/tcp"), "Connection refused", "not reached")
 
-	o.StandIn("rsync", func(args ...string) error {
-		o.Start("cp -aT first/etc " + args[len(args)-1]).Succeeds()
-		return nil
-	})
-	const second = "--region us --secrets-from first/etc"
-	expected := []string{"CARTD_DATABASE_URL", "CARTD_REGION", "CARTD_JOIN", "CARTD_JOIN_WAN"}
-	prepare(second, us, eu, usURL, usURL)
-	wantDifferences(t, section, append(expected, "CARTD_LEDGER_URL"))
-	prepare(second, us, eu, usURL, euURL)
-	wantDifferences(t, section, expected)
-
-	start(us)
+	section.Run("systemctl enable")
 	for _, host := range []string{eu[0], us[0]} {
 		o.Set("CARTD_ADMIN", f.address(host)+":8081")
 		harness.Await(t, "the status is ok", func() bool {
-			_, code := section.Inline("cartd status --all").Wait()
-			return code == 0
+			status, code := section.Inline("cartd status --all").Wait()
+			return code == 0 && strings.Contains(status, "reached") && !strings.Contains(status, "differs")
 		})
 	}
-	o.Start("cp first/backend.env cartd-setup").Succeeds()
 	f.sell(us[0], eu[0], 0)
 }
 
-// wantDifferences checks that the comparison of the regions' files shows exactly the given settings.
-func wantDifferences(t *testing.T, section handbook.Section, want []string) {
-	t.Helper()
-	output := section.Start("diff").Exits(1)
+// rehearseRegions moves the page's nodes to another loopback address, where their ports are free.
+func rehearseRegions(t *testing.T, o *handbook.Operator) {
+	host := newFleet(t, o).network + "1"
+	shop := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(shop.Close)
 
-	var got []string
-	for _, line := range regexp.MustCompile(`(?m)^(?:>|Only in) ([^=\n]*)`).FindAllStringSubmatch(output, -1) {
-		got = append(got, line[1])
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got differences in %v, want %v:\n%s", got, want, output)
-	}
+	const moving = `cartd() {
+		local arg moved=()
+		for arg; do
+			[[ $arg == http* ]] || arg=${arg//127.0.0.1/%s}
+			moved+=("${arg/http:\/\/127.0.0.1:8000/%s}")
+		done
+		command cartd "${moved[@]}"
+	}`
+	profile := filepath.Join(t.TempDir(), "profile")
+	harness.NoError(t, os.WriteFile(profile, fmt.Appendf(nil, moving, host, shop.URL), 0o600))
+	o.Set("BASH_ENV", profile)
+	o.Set("EU_DATABASE", pgtest.New(t))
+	o.Set("US_DATABASE", pgtest.New(t))
+
+	section := o.Section("Rehearse on one machine")
+	nodes := section.Start("cartd init")
+	var status string
+	defer func() { t.Log(status) }()
+	harness.Await(t, "four nodes that reach the other region", func() bool {
+		if nodes.Ended() {
+			t.Fatalf("the nodes have ended: %s", nodes.Output())
+		}
+		status, _ = section.Inline("cartd status --all --admin 127.0.0.1:8081,127.0.0.1:8181").Wait()
+		return strings.Count(status, " yes ") == 4 && strings.Count(status, " reached ") == 2
+	})
+
+	eu, us := &harness.Process{T: t, API: "http://" + host + ":8080"}, &harness.Process{T: t, API: "http://" + host + ":8190"}
+	created := harness.Expect(t, http.StatusCreated, eu, http.MethodPost, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"MUG"}]}`)
+	harness.Await(t, "the cart is in us", func() bool {
+		response, err := us.Call(http.MethodGet, harness.PurchaseOf(created).Path(), "", "Cart-Token", created.Cart.Token)
+		return err == nil && response.Status == http.StatusOK
+	})
 }

@@ -26,6 +26,7 @@ func TestHandbookDeployment(t *testing.T) {
 		handbook.Scenario{Name: "settings", Run: checkSettings},
 		handbook.Scenario{Name: "platform", Run: checkPlatformSettings},
 		handbook.Scenario{Name: "add a region", Sections: []string{"Add a region"}, Run: addRegion},
+		handbook.Scenario{Name: "rehearse regions", Sections: []string{"Rehearse on one machine"}, Run: rehearseRegions},
 		handbook.Scenario{Name: "one node", Sections: []string{"A bare node"}, Run: deployOneNode})
 }
 
@@ -61,7 +62,7 @@ func TestClusterTakesTenCommands(t *testing.T) {
 // them.
 func checkSettings(_ *testing.T, o *handbook.Operator) {
 	o.Start("umask 077; cartd keygen > cluster.keys; cartd keygen > customer.key").Succeeds()
-	for _, section := range []string{"The settings of a cluster", "Add a region", "A second interface"} {
+	for _, section := range []string{"The settings of a cluster", "The settings of several regions", "A second interface"} {
 		for setting := range strings.FieldsSeq(o.Section(section).Block("CARTD_")) {
 			name, value, _ := strings.Cut(setting, "=")
 			o.Set(name, strings.TrimPrefix(value, "/etc/cartd/"))
@@ -146,12 +147,12 @@ func (f *fleet) install(host string, sources []string) error {
 
 // start does what the systemd unit does, and waits until the node is ready. Since all machines share one 127.0.0.1, it
 // moves the listeners that would be there to the machine's address.
-func (f *fleet) start(host string) {
+func (f *fleet) start(host string) *handbook.Job {
 	script := fmt.Sprintf("set -a; cd %s; CARTD_DATA_DIR=data CARTD_BIND=%s CARTD_ADMIN_LISTEN=%[2]s:8081\n", f.o.Host(host), f.address(host))
 	for _, m := range regexp.MustCompile(`(?m)^EnvironmentFile=(-?)/etc/cartd/(.+)`).FindAllStringSubmatch(testutil.ReadFile(f.t, "deploy/package/cartd.service"), -1) {
 		script += fmt.Sprintf("[[ -n %q && ! -e %s ]] || . ./%[2]s\n", m[1], m[2])
 	}
-	node := f.o.Start("unset CARTD_DATABASE_URL; " + script + "cartd check --offline; exec cartd serve")
+	node := f.o.Start("unset CARTD_DATABASE_URL; " + script + "cartd check --offline; echo $$ > pid; exec cartd serve")
 	harness.Await(f.t, host+" is ready", func() bool {
 		if node.Ended() {
 			f.t.Fatalf("%s did not start: %s", host, node.Output())
@@ -159,6 +160,7 @@ func (f *fleet) start(host string) {
 		response, err := f.node(host).Call(http.MethodGet, "/readyz", "")
 		return err == nil && response.Status == http.StatusOK
 	})
+	return node
 }
 
 func (f *fleet) node(host string) *harness.Process {

@@ -40,11 +40,15 @@ const installedDir = "/etc/cartd"
 type Plan struct {
 	Dir         string   // where to write
 	InPlace     bool     // the settings name the files in Dir, which must be absolute, instead of in installedDir
-	Nodes       []string // hosts of a region's nodes; empty for a standalone node
+	Nodes       []string // hosts of a region's nodes, or with InPlace their APIs' addresses; empty for a standalone node
 	Region      string
 	DatabaseURL string // may contain a password; never print it
 	SecretsFrom string // directory with the secrets of existing nodes; if empty, all secrets are new
 	Shop        *Shop  // nil leaves the shop's settings as comments, and writes no proxy files
+
+	// AddTo has the directories with the settings and keys of the shop's other regions. The new region then takes the settings of the
+	// first, and Shop describes only its proxy.
+	AddTo []string
 }
 
 // file is a file to write. Its name is relative to Plan.Dir.
@@ -53,20 +57,28 @@ type file struct{ name, text, purpose string }
 // Write creates the files, which only their owner can read, and returns a description of them and of the next steps.
 // If one of them exists or cannot be written, it leaves no new file behind.
 func (p Plan) Write() (report string, err error) {
-	files, err := p.secrets()
+	others, err := p.otherRegions()
 	if err != nil {
 		return "", err
 	}
-	files = append(files, file{filepath.Join(sharedDir, settingsFile), p.settings(), "settings"})
+	files, err := p.sharedFiles(others)
+	if err != nil {
+		return "", err
+	}
+
 	for _, node := range p.Nodes {
-		files = append(files, file{filepath.Join(nodeDir(node), nodeFile), nodeSettings(node), "settings of this node alone"})
+		files = append(files, file{filepath.Join(nodeDir(node), nodeFile), p.nodeSettings(node), "settings of this node alone"})
 	}
 	files = append(files, p.proxyFiles()...)
+
 	var written []string
 	for _, f := range files {
 		name := filepath.Join(p.Dir, f.name)
 		if err := create(name, f.text); err != nil {
-			if errors.Is(err, fs.ErrExist) {
+			switch {
+			case errors.Is(err, fs.ErrExist) && len(others) > 0:
+				err = fmt.Errorf("%s already exists, so nothing was written; name another directory for the new region", name)
+			case errors.Is(err, fs.ErrExist):
 				err = fmt.Errorf("%s already exists, so nothing was written; for the same shop, name another directory and keep the secrets with --secrets-from %s",
 					name, quote(filepath.Join(p.Dir, sharedDir)))
 			}
@@ -77,7 +89,20 @@ func (p Plan) Write() (report string, err error) {
 		}
 		written = append(written, name)
 	}
-	return p.report(files), nil
+	return p.report(files, others), nil
+}
+
+// sharedFiles returns the files that do not belong to one node or proxy.
+func (p Plan) sharedFiles(others []*otherRegion) ([]file, error) {
+	if len(others) > 0 {
+		return p.addedRegionFiles(others)
+	}
+
+	files, err := p.secrets()
+	if err != nil {
+		return nil, err
+	}
+	return append(files, file{filepath.Join(sharedDir, settingsFile), p.settings(), "settings"}), nil
 }
 
 // JoinsCluster reports whether the plan's nodes get the cluster key of existing nodes.

@@ -9,9 +9,6 @@ import (
 	"text/tabwriter"
 )
 
-// gossipPort is the default port of --gossip-listen.
-const gossipPort = "7946"
-
 // quote returns text in a form that both a shell and systemd read as one value.
 func quote(text string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.,:/=@"
@@ -64,15 +61,11 @@ CARTD_CUSTOMER_KEY_FILE=%s
 			"#CARTD_DATABASE_URL=postgres://cartd:PASSWORD@db.internal/cartd?sslmode=verify-full\n\n")
 	}
 	switch {
-	case p.Shop.isTrial():
+	case p.Shop.isTrial() && len(p.Nodes) == 0:
 		fmt.Fprintf(&b, "# The address of the API. Only this machine can reach it.\nCARTD_LISTEN=127.0.0.1:%s\n\n", p.Shop.URL.Port())
 	case len(p.Nodes) == 0:
 		b.WriteString("# The API listens on 127.0.0.1:8080. Set this machine's address to reach it from others.\n#CARTD_BIND=10.0.0.7\n\n")
 	default:
-		var seeds []string
-		for _, node := range p.Nodes {
-			seeds = append(seeds, net.JoinHostPort(node, gossipPort))
-		}
 		fmt.Fprintf(&b, `# The region. Keep its name, because nodes reject a node with another. Each node's address is in %s.
 CARTD_REGION=%s
 CARTD_CLUSTER_KEY_FILE=%s
@@ -81,14 +74,12 @@ CARTD_JOIN=%s
 # Keeps every write in two zones. Also set each node's CARTD_ZONE.
 #CARTD_DURABILITY=zones=2
 
-# Several regions. All have the same ledger URL, usually a copy of the first region's database URL.
-#CARTD_WAN_LISTEN=:7948
-#CARTD_JOIN_WAN=nodes.us.example:7948
-#CARTD_LEDGER_URL=postgres://cartd:PASSWORD@db.internal/cartd?sslmode=verify-full
-
-`, nodeFile, p.Region, p.installed(clusterKeysFile), quote(strings.Join(seeds, ",")))
+`, nodeFile, p.Region, p.installed(clusterKeysFile), quote(p.addresses(gossipListener)))
 	}
-	b.WriteString(`# Do not serve the fictional shop at /. Remove this line before a rollback to 0.3.0, which rejects it.
+	if p.isRehearsal() { // its nodes listen for other regions from the start, so the ledger has no default
+		fmt.Fprintf(&b, "# The database of sales, which all regions share.\nCARTD_LEDGER_URL=%s\n\n", quote(p.DatabaseURL))
+	}
+	b.WriteString(`# Do not serve the fictional shop at /.
 CARTD_SHOP_PAGE=false
 
 `)
@@ -126,14 +117,8 @@ const exampleShopSettings = `# Serves the page for support staff at /back-office
 #CARTD_WEBHOOK_URL=https://shop.example/hooks/cartd
 `
 
-// nodeSettings returns the contents of a node's nodeFile.
-func nodeSettings(node string) string {
-	return "# Settings of this node alone. They override " + settingsFile + ".\nCARTD_BIND=" + quote(node) + "\n\n" +
-		"# The rack or availability zone. A cart's copies are spread over zones.\n#CARTD_ZONE=rack-1\n"
-}
-
 // report lists the written files and the commands that start the nodes.
-func (p Plan) report(files []file) string {
+func (p Plan) report(files []file, others []*otherRegion) string {
 	var b strings.Builder
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "Wrote these files. Keep them secret.")
@@ -141,13 +126,38 @@ func (p Plan) report(files []file) string {
 		fmt.Fprintf(table, "  %s\t%s\n", filepath.Join(p.Dir, f.name), f.purpose)
 	}
 	_ = table.Flush() // a strings.Builder cannot fail
+	if len(others) > 0 {
+		return b.String() + p.addedRegionSteps(others)
+	}
+
 	if p.SecretsFrom == "" {
 		b.WriteString("\nThese secrets are new. If the shop already runs cartd, do not install them; run cartd init with --secrets-from.\n")
 	}
 	shared := filepath.Join(p.Dir, sharedDir)
 	fmt.Fprintf(&b, "\nNext, add your products and review %s:\n  cp products.csv %s\n\n",
 		settingsFile, quote(filepath.Join(shared, productsFile)))
+	b.WriteString(p.startSteps())
 	switch {
+	case p.Shop.isTrial():
+		b.WriteString(p.backEndSteps())
+	case p.Shop != nil:
+		b.WriteString(p.proxySteps() + p.backEndSteps() + p.backupSteps())
+	}
+	return b.String()
+}
+
+// startSteps returns the commands that install the files and start the nodes.
+func (p Plan) startSteps() string {
+	var b strings.Builder
+	shared := filepath.Join(p.Dir, sharedDir)
+	switch {
+	case p.isRehearsal():
+		b.WriteString("Then start each node, in a terminal of its own:\n")
+		for _, node := range p.Nodes {
+			fmt.Fprintf(&b, "  (set -a; . %s; . %s; exec cartd serve)\n",
+				quote(filepath.Join(shared, settingsFile)), quote(filepath.Join(p.Dir, nodeDir(node), nodeFile)))
+		}
+		fmt.Fprintf(&b, "\nCheck the region:\n  cartd status --admin %s\n", p.addresses(adminListener))
 	case p.InPlace:
 		fmt.Fprintf(&b, "Then start the node:\n  (set -a; . %s; exec cartd serve)\n", quote(filepath.Join(shared, settingsFile)))
 	case len(p.Nodes) == 0:
@@ -162,12 +172,6 @@ func (p Plan) report(files []file) string {
 				quote(shared), quote(filepath.Join(p.Dir, nodeDir(node))), quote("root@"+target+":"+installedDir), quote(node))
 		}
 		fmt.Fprintf(&b, "\nCheck the region:\n  ssh root@%s cartd status --all\n", quote(p.Nodes[0]))
-	}
-	switch {
-	case p.Shop.isTrial():
-		b.WriteString(p.backEndSteps())
-	case p.Shop != nil:
-		b.WriteString(p.proxySteps() + p.backEndSteps() + p.backupSteps())
 	}
 	return b.String()
 }
