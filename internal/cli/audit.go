@@ -179,8 +179,6 @@ func (a *storeAudit) startAt(ctx context.Context, address, path string) error {
 		return err
 	case code == http.StatusOK:
 		return json.Unmarshal(body, &a.pass)
-	case code == http.StatusNotFound:
-		return errors.New("this node's release has no audit; it compares all its carts every minute")
 	}
 	return fmt.Errorf("cannot start the audit: %d %q", code, strings.TrimSpace(string(body)))
 }

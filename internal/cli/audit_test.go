@@ -46,7 +46,6 @@ func TestAudit(t *testing.T) {
 	}{
 		"once per region":      {[]node{{"eu", 200}, {"eu", 200}, {"us", 200}}, nil, 2, "region us: audit completed in 0s: 9 carts, 2 repaired", ""},
 		"at the next node":     {[]node{{"eu", 404}, {"eu", 503}, {"eu", 200}}, nil, 1, "region eu: audit started at 50 carts a second", ""},
-		"older release":        {[]node{{"eu", 404}}, nil, 0, "", "release has no audit"},
 		"region left out":      {[]node{{"eu", 200}}, []string{"us"}, 1, "2 repaired", "left out us"},
 		"at the local node":    {[]node{{"eu", 403}, {"eu", 200}}, nil, 1, "region eu: audit completed", ""},
 		"in the local region":  {[]node{{"us", 403}, {"eu", 200}}, nil, 1, "region us: not started: a node accepts this command only", ""},

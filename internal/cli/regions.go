@@ -123,13 +123,9 @@ func forgetAt(ctx context.Context, address, name string) error {
 	switch {
 	case err != nil, code == http.StatusNoContent:
 		return err
-	case code == http.StatusNotFound:
-		return errors.New("this node's release cannot forget a region; it will forget it once it is upgraded")
 	case strings.HasPrefix(string(body), reachableFrom):
 		others := strings.TrimSpace(strings.TrimPrefix(string(body), reachableFrom))
 		return fmt.Errorf("%s is still reachable from the region %q, which would undo this; repair the link, or stop its nodes first", name, others)
-	case strings.Contains(string(body), replication.ErrUnknownRegion.Error()): // although its status lists the region
-		return errors.New("this node's release cannot forget a region that it has not seen since startup; an upgraded node can, and tells it")
 	}
 	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
 }

@@ -20,15 +20,14 @@ func TestForgetRegion(t *testing.T) {
 		responseCode int // status of the DELETE; 0 if the node must not receive it
 		wantErr      string
 	}{
-		"lost":               {lost, "us", http.StatusNoContent, ""},
-		"again":              {func(doc *status.Document) { doc.ForgottenRegions = []string{"us"} }, "us", http.StatusNoContent, ""},
-		"recalled":           {func(doc *status.Document) { doc.RecalledRegions = []string{"us"} }, "us", http.StatusNoContent, ""},
-		"unlisted":           {func(*status.Document) {}, "us", http.StatusNoContent, ""},
-		"unknown":            {func(*status.Document) {}, "us", http.StatusConflict, "no remote region named us"},
-		"reached":            {func(doc *status.Document) { doc.Regions = []status.Region{{Region: "us", Reachable: true}} }, "us", 0, "us is still reachable from"},
-		"reached meanwhile":  {lost, "us", http.StatusConflict, "409"},
-		"local region":       {lost, "eu", 0, "no remote region named eu"},
-		"an earlier version": {lost, "us", http.StatusNotFound, "release cannot forget"},
+		"lost":              {lost, "us", http.StatusNoContent, ""},
+		"again":             {func(doc *status.Document) { doc.ForgottenRegions = []string{"us"} }, "us", http.StatusNoContent, ""},
+		"recalled":          {func(doc *status.Document) { doc.RecalledRegions = []string{"us"} }, "us", http.StatusNoContent, ""},
+		"unlisted":          {func(*status.Document) {}, "us", http.StatusNoContent, ""},
+		"unknown":           {func(*status.Document) {}, "us", http.StatusConflict, "no remote region named us"},
+		"reached":           {func(doc *status.Document) { doc.Regions = []status.Region{{Region: "us", Reachable: true}} }, "us", 0, "us is still reachable from"},
+		"reached meanwhile": {lost, "us", http.StatusConflict, "409"},
+		"local region":      {lost, "eu", 0, "no remote region named eu"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			asked := make(chan string, 1)

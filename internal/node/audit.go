@@ -98,7 +98,7 @@ func (n *Node) relayAuditTo(ctx context.Context, start uint64, query string) err
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusNotFound { // older releases have no audit
+	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("unexpected response %s", response.Status)
 	}
 	return nil

@@ -57,7 +57,7 @@ func (n *Node) Status() *status.Document {
 		fillDatabases(doc, n.region.Databases())
 		fillLags(doc, carts.Abroad)
 		fillPulls(doc, n.service.PullStatus())
-		doc.ChangeLog = n.changeLogStatus(doc)
+		doc.ChangeLog = n.changeLogStatus()
 		doc.Wire = n.region.Wire()
 		doc.Abroad, doc.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
 		doc.AwaitsRegions, doc.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
@@ -330,8 +330,8 @@ func linkStatus(l replication.LinkStatus, c gossip.ConnectionStatus) status.Link
 	return link
 }
 
-// changeLogStatus says whether this node of a cluster uses the change log. doc must have its outdated nodes.
-func (n *Node) changeLogStatus(doc *status.Document) *status.ChangeLog {
+// changeLogStatus says whether this node of a cluster uses the change log.
+func (n *Node) changeLogStatus() *status.ChangeLog {
 	switch {
 	case n.service.UsesLog():
 		return &status.ChangeLog{Used: true}
@@ -339,8 +339,6 @@ func (n *Node) changeLogStatus(doc *status.Document) *status.ChangeLog {
 		return &status.ChangeLog{WhyNot: "SQLite stores have no change log"}
 	case n.config.FullIndex:
 		return &status.ChangeLog{WhyNot: "--full-index is set"}
-	case len(doc.Outdated) > 0:
-		return &status.ChangeLog{WhyNot: "an older release is running"}
 	}
 	return &status.ChangeLog{WhyNot: "another node uses SQLite or --full-index, or ran an older release when last seen"}
 }

@@ -57,7 +57,7 @@ func CanUse(holders []Holder, key gossip.Fingerprint) error {
 // CanRemove returns nil if key can safely be removed, and otherwise the reason why it cannot.
 func CanRemove(holders []Holder, key gossip.Fingerprint) error {
 	if nodes := withUnknownKeys(holders); nodes != "" {
-		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, whose release predates key rotation", key, nodes)
+		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, whose status lists none", key, nodes)
 	}
 	if nodes := using(holders, key.String()); nodes != "" {
 		return fmt.Errorf("%v cannot be removed yet: in use at %s", key, nodes)
@@ -76,7 +76,7 @@ var ErrWait = errors.New("wait")
 // remove it.
 func NextStep(holders []Holder) (message string, err error) {
 	if nodes := withUnknownKeys(holders); nodes != "" {
-		return "", fmt.Errorf("%w: unknown keys at %s, whose release predates key rotation", ErrWait, nodes)
+		return "", fmt.Errorf("%w: unknown keys at %s, whose status lists none", ErrWait, nodes)
 	}
 	first := holders[0].Keys[0]
 	var others []string

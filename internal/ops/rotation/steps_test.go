@@ -37,7 +37,7 @@ func TestNextStep(t *testing.T) {
 		"used too early":   {nodes{"a:1": "new old", "b:1": "old", "c:1": "old"}, "the active key of node a:1 is new, which is missing at nodes b:1, c:1; add it there", true},
 		"disjoint":         {nodes{"a:1": "new", "b:1": "old"}, "the active key of node a:1 is new, which is missing at node b:1", true},
 		"three keys":       {nodes{"a:1": "x y z", "b:1": "x z y"}, "every node has y and z", false},
-		"an older node":    {nodes{"a:1": "old", "b:1": ""}, "unknown keys at node b:1", true},
+		"no keys reported": {nodes{"a:1": "old", "b:1": ""}, "unknown keys at node b:1", true},
 	} {
 		var holders []Holder
 		for node, keys := range tt.nodes {
