@@ -244,7 +244,7 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	}
 }
 
-// Release 0.4.0 accepted these requests, so the responses keep their statuses and ask for a repeat.
+// These requests succeed, but their responses ask for a repeat.
 func TestWorkThatWaitsInMemoryIsReported(t *testing.T) {
 	m := openFullShop(t)
 	m.buy(m.cartOf("old"), "ann@shop.example", as("old")...)

@@ -49,7 +49,7 @@ func TestQuoteIDCoversWhatTheShopperConfirmed(t *testing.T) {
 		m.openWith(c, naming(id), m.storefront...).wantProblem(409, "checkout-conflict", "")
 		current := *m.openWith(c, naming(id), c.credentials...).want(409).problem().Quote.ID
 		m.openWith(c, naming(current), c.credentials...).want(201)
-		m.openWith(c, `{"expected_total":`+eur(100)+`}`, c.credentials...).want(200) // as in earlier releases
+		m.openWith(c, `{"expected_total":`+eur(100)+`}`, c.credentials...).want(200)
 	}
 }
 

@@ -87,7 +87,7 @@ func TestKeepPricesKeepsLimits(t *testing.T) {
 	m.open(late).want(409).wantContains("hold_unavailable")
 }
 
-// Release 0.4.0 took no hold with KeepPrices, or for a product without a price, so shops sent their own.
+// With KeepPrices, or for a product without a price, a shop may send its own hold.
 func TestOwnHoldsStandInForALimit(t *testing.T) {
 	const bundle, small, large = 0, 1, 2 // the lines, with 1 of B, and 2 and 3 of A
 	const noLine, forCode = -1, -2

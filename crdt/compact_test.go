@@ -247,7 +247,7 @@ func TestCompactionModelCatchesBugs(t *testing.T) {
 	}
 }
 
-// Earlier releases must read dates, which every customer cart has, but not a cutoff, which they would misread.
+// In the stored format, dates need no flag, but a cutoff has one.
 func TestOnlyACutoffNeedsANewFlag(t *testing.T) {
 	flags := func(s *State) (flags uint64) {
 		r := decoder{Reader: pack.NewCanonicalReader(AppendState(nil, s), ErrMalformed)}

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// ErrSelectionIgnored means that a quote or a checkout does not cover exactly the selected lines. Nodes of earlier releases
-// ignore a selection, so retry after the upgrade.
-var ErrSelectionIgnored = errors.New("the response does not repeat line_item_ids; the server may run an earlier release")
+// ErrSelectionIgnored means that a quote or a checkout does not cover exactly the selected lines. Do not take a
+// payment for it.
+var ErrSelectionIgnored = errors.New("the response does not repeat line_item_ids; a proxy may have dropped the request's body")
 
 // SelectLines returns a [RequestEditorFn] that limits a quote to the lines with the given IDs. To buy them, pass the quote to
 // [ExpectQuote]. The server rejects an empty list.

@@ -17,7 +17,7 @@ type Quote struct {
 	Total           *int64 // nil if a line has no price, the shop did not respond, or discounts exceed the total
 
 	// ID is an opaque value that covers the total, the selection, the prices, the amount of each code, the email, both
-	// addresses and the shipping option. It is empty if there is no total, and until all nodes are upgraded.
+	// addresses and the shipping option. It is empty if there is no total.
 	ID string
 
 	// Holds come from the catalog and the shop. Only [Opening.Price] and [Service.Preview] set them, and shoppers must not

@@ -50,7 +50,7 @@ func TestStreetsWithLineBreaks(t *testing.T) {
 		{[2]string{"a\n\u200b\nb", ""}, [2]string{"a", "b"}},
 		{[2]string{full + "\n" + full, ""}, [2]string{full, full}},
 		{[2]string{"a\nb", full}, [2]string{"a, b", full}},
-		// Earlier releases accept U+2028 in two full fields.
+		// Release 0.11.0 accepts U+2028 in two full fields.
 		{[2]string{half + "\u2028" + half, half + "\u2028" + half}, [2]string{half + ", " + half, half + ", " + half}},
 	} {
 		a := storedAddress(t, Address{Country: "US", Line1: test.sent[0], Line2: test.sent[1]})

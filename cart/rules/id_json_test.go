@@ -19,7 +19,7 @@ func TestIDsInJSON(t *testing.T) {
 	want := storedIDs{Cart: ID{1, 2, 15: 255}, Line: LineID{3, 15: 4}}
 
 	if got, err := json.Marshal(want); err != nil || string(got) != arrays {
-		t.Errorf("Marshal = %s, %v; want %s, which older releases read", got, err, arrays)
+		t.Errorf("Marshal = %s, %v; want %s, which 0.11.0 reads", got, err, arrays)
 	}
 
 	for _, stored := range []string{arrays, texts} {

@@ -153,7 +153,7 @@ func TestRecordsOutlastSlowClock(t *testing.T) {
 	}
 }
 
-// Released nodes create records dated in the future after a clock jump. Such records must not block new keys.
+// Earlier releases stored records that are dated in the future after a clock jump. Such records must not block new keys.
 func TestFutureRecordsAreDroppedWhenFull(t *testing.T) {
 	now := newClock()
 	c := clientWithRecords(t, now, func(s *State) *State {

@@ -14,7 +14,7 @@ import (
 )
 
 // These statements give every row a [stored.Label]. The columns and indexes are not in a numbered migration, because
-// version 0.1.0 would then reject the file.
+// release 0.11.0 would then reject the file.
 
 // labelPart is a part of the label. It has its own column for the checksum of the row that it describes, because a release
 // updates only the parts that it knows.

@@ -9,7 +9,7 @@ import (
 	"cartd/internal/base/phrase"
 )
 
-// Release 0.3.0 ignored prices, holds and sales_limit, so a shop may use those names for data of its own. A value that is
+// A shop's response may use the names prices, holds and sales_limit for data of its own. A value that is
 // clearly not of cartd's form is foreign, and is ignored with a warning. A near miss is an error, because ignoring it
 // would oversell or charge a wrong price.
 

@@ -135,7 +135,7 @@ func TestDecodePrices(t *testing.T) {
 	}
 }
 
-// Release 0.3.0 accepted these responses.
+// These responses use cartd's names for data of the shop's own.
 func TestShopsOwnFieldsAreStillIgnored(t *testing.T) {
 	for _, body := range []string{
 		fee(`"amount":1,"metadata":{"rate":0.19}`),

@@ -141,9 +141,9 @@ func (c *tokensConfig) providers() ([]node.TokenProvider, error) {
 
 // mainProviders returns a provider for each --jwt-issuer.
 //
-// Earlier releases used only the last of a repeated --jwt-issuer, so the last keeps its customer ids and the others get a
-// prefix. Appending an issuer would thus hand it the existing customers. The repetition is therefore accepted only as
-// those releases accepted it, with configured keys.
+// Stored customer ids have no prefix if they come from the last of a repeated --jwt-issuer, so only the others get one.
+// Appending an issuer would thus hand it the existing customers. The repetition is therefore accepted only with
+// configured keys.
 func (c *tokensConfig) mainProviders() (all []providerConfig, err error) {
 	m := c.main
 	hasKeys := m.jwks != "" || m.secret.given()

@@ -178,7 +178,7 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, dailyPaymentsFlag, rateLimitFlag)
 	}
 	if !given(clientStreamsFlag) {
-		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // 0.1.0 used the burst as this limit
+		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst)
 	}
 	if !given(dailyCartsFlag) {
 		c.dailyCarts = c.scaled(defaultDailyCarts)

@@ -24,7 +24,7 @@ func TestGuests(t *testing.T) {
 		{"no terminal", "erase", "", found, 1, "", "", "--yes"},
 		{"script", "erase --yes --erase-options", "", found, 0, erasure + "&erase_options=true", "is erased", "c1"},
 		{"no match", "erase", "", `{}`, 0, "", "", "no guest"},
-		{"older node", "erase --yes", "", "", 1, "", "", "too old"},
+		{"unknown route", "erase --yes", "", "", 1, "", "", "too old"},
 		{"uncertain", "erase", "n\n", `{"carts":[{}],"uncertain_checkout_ids":["u1"]}`, 1, "", "", "cartd checkouts show u1"},
 		{"only uncertain", "erase", "", `{"uncertain_cart_ids":["c2"]}`, 0, "", "", "cartd carts show c2"},
 		{"same address", "erase", "n\n", `{"carts":[{}],"same_address_checkout_ids":["s1"]}`, 1, "", "", "cartd checkouts show s1"},

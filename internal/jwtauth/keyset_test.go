@@ -26,7 +26,7 @@ func TestKeyMembersIgnoreCase(t *testing.T) {
 	}
 }
 
-// Nodes of different releases compare their digests, and report a mismatch. These are the digests of 0.10.0.
+// Nodes of different releases compare their digests, and report a mismatch. These are the digests of 0.11.0.
 func TestDigestOfKeysIsStable(t *testing.T) {
 	modulus := bytes.Repeat([]byte{0xc5}, 256)
 	n := base64.RawURLEncoding.EncodeToString(modulus)

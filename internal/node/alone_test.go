@@ -30,7 +30,7 @@ func TestMayRecordAlone(t *testing.T) {
 	}
 }
 
-// Earlier releases take an empty list of other regions to mean that all were forgotten, and would sell with any ledger.
+// An empty list of other regions means that all were forgotten, and would let the region sell with any ledger.
 func TestAloneNoteHasNoListOfRegions(t *testing.T) {
 	encoded, err := json.Marshal(regionsNote{Region: "eu", Alone: &aloneRecord{Ledger: "l"}})
 	if want := `{"region":"eu","others":null,"alone":{"ledger":"l"}}`; err != nil || string(encoded) != want {

@@ -13,7 +13,7 @@ import (
 
 // Only a few nodes of a region, the ledger's followers, read and retain every sale. A node announces that it is one only while
 // it is up to date, and stops following only while it is linked to enough others that announce so. A fault therefore adds
-// followers instead of removing them. Older releases always follow, and announce nothing.
+// followers instead of removing them.
 const maxFollowers = 3
 
 // reviewFollowers decides whether this node follows the ledger, and announces whether it does. self is this node.

@@ -61,7 +61,7 @@ func (n *Node) forgetDepartureAt(ctx context.Context, peer uint64, node string) 
 	switch response.StatusCode {
 	case http.StatusNoContent:
 		return true, nil
-	case http.StatusNotFound: // also from an older release
+	case http.StatusNotFound:
 		return false, nil
 	}
 	return false, fmt.Errorf("unexpected response %s", response.Status)

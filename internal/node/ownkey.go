@@ -53,7 +53,7 @@ func (c *Config) keyInDataDir() (*rules.CustomerKey, error) {
 }
 
 // ownKey keeps a standalone node's customer key in its database, where the key outlives the node and reaches the other
-// nodes. The data directory gets a copy, which earlier releases need.
+// nodes. The data directory gets a copy, which an operator can pass as --customer-key-file; see docs/backup.md.
 type ownKey struct {
 	node    *Node
 	db      *postgres.Store
@@ -189,7 +189,7 @@ func (k *ownKey) writeFile() {
 	}
 	k.filed = true
 	if err := keyfile.WriteCustomerKey(keyfile.OwnCustomerKey(k.node.config.DataDir), k.key); err != nil {
-		k.node.log.Warn("cannot copy the customer key from the database to --data-dir; only an earlier release would need that copy",
+		k.node.log.Warn("cannot copy the customer key from the database to --data-dir; the node works without that copy, but check that the directory is writable",
 			"error", err)
 	}
 }

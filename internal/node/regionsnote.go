@@ -24,8 +24,7 @@ type regionsNote struct {
 
 	Forgotten []string `json:"forgotten,omitempty"` // keeps the fallback of --durability across a restart of all nodes
 
-	// Alone is set only while Others is nil, so earlier releases find nothing to recall. Every release drops it when it
-	// saves a remote region.
+	// Alone is set only while Others is nil. It is dropped when a remote region is saved.
 	Alone *aloneRecord `json:"alone,omitempty"`
 }
 

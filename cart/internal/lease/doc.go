@@ -28,12 +28,12 @@
 //
 // # Unannounced writers
 //
-// Earlier releases send no heartbeats. If the store has carts but no record, or a cart changes under the lease, the
+// cartd restore sends no heartbeats. If the store has carts but no record, or a cart changes under the lease, the
 // holder is wary for [WaryTime]: it reads the store for every request, as if it had no lease.
 //
 // # Regions
 //
 // The nodes of a region send no heartbeats either, so a standalone node on their store is a mistake. Each of them runs a
 // [Watcher], which reads the record. If it finds new heartbeats, it adds a mark that the standalone nodes see at their next
-// heartbeat. The mark changes nothing else in the record, and earlier releases ignore it.
+// heartbeat. The mark changes nothing else in the record.
 package lease

@@ -131,7 +131,8 @@ func (k *Keeper) noteRegion() {
 	k.update(func(s *standing) { s.regionUntil = k.o.Elapsed() + int64(RegionTime) })
 }
 
-// inheritWariness makes a starting node wary if the record asks for that, or if an earlier release used the store last.
+// inheritWariness makes a starting node wary if the record asks for that, or if the store has carts but no record, as
+// after cartd restore.
 func (k *Keeper) inheritWariness(ctx context.Context, r record, missing bool) error {
 	wary := time.Duration(min(r.Wary, WaryTime.Milliseconds())) * time.Millisecond
 	if missing {
@@ -144,7 +145,7 @@ func (k *Keeper) inheritWariness(ctx context.Context, r record, missing bool) er
 		}
 	}
 	if wary > 0 {
-		k.o.Logger.Info("a node of an earlier release may still use this database; reading carts from the database for every request", "for", wary.Round(time.Second))
+		k.o.Logger.Info("another program, such as cartd restore, may still use this database; reading carts from the database for every request", "for", wary.Round(time.Second))
 		k.update(func(s *standing) { s.waryUntil = k.o.Elapsed() + int64(wary) })
 	}
 	return nil

@@ -170,7 +170,7 @@ func (k *Keeper) AwaitAdmission(ctx context.Context) bool {
 func (k *Keeper) Suspect() {
 	k.update(func(s *standing) {
 		if s.waryUntil == 0 {
-			k.o.Logger.Warn("a cart was changed by another program, such as an earlier release or cartd restore; reading carts from the database for every request", "for", WaryTime)
+			k.o.Logger.Warn("a cart was changed by another program, such as cartd restore; reading carts from the database for every request", "for", WaryTime)
 		}
 		s.waryUntil = k.o.Elapsed() + int64(WaryTime)
 	})

@@ -65,7 +65,7 @@ export function leavesLines(checkout: Lines, cart: Lines): boolean {
 export const selectionIgnored = {
   type: '/problems/upgrade-pending',
   status: 503,
-  detail: 'A node of an older release ignored line_item_ids. Retry once all nodes are upgraded.',
+  detail: 'The response does not repeat line_item_ids, so it may cover other lines.',
 } satisfies Problem;
 
 export const lineNotFound = { type: '/problems/line-item-not-found', status: 404, detail: 'The cart has no such line.' } satisfies Problem;

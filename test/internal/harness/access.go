@@ -42,7 +42,7 @@ func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 	return made.Ticket
 }
 
-// TicketFromBackup signs a ticket with the token's hash, as version 0.1.0 does. That hash is stored with the cart,
+// TicketFromBackup signs a ticket with the token's hash. That hash is stored with the cart,
 // so a backup is enough to derive this ticket.
 func (c GuestCart) TicketFromBackup(t testing.TB, ttl time.Duration) string {
 	t.Helper()
