@@ -16,6 +16,8 @@ import (
 
 // replicator fakes a region whose peers acknowledge every change.
 type replicator struct {
+	cart.NoPeers
+
 	peers atomic.Int64
 	skew  atomic.Int64 // this node's clock skew, as measured by the peers
 }
@@ -29,18 +31,8 @@ func (f *replicator) Replicate(_ [16]byte, _ []byte, held func(uint64)) {
 	}()
 }
 
-func (f *replicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { go answer(nil, true) }
-
-func (f *replicator) Peers() int                               { return int(f.peers.Load()) }
-func (*replicator) Mark([16]byte, []byte)                      {}
-func (*replicator) Spread([16]byte, []byte, func(uint64))      {}
-func (*replicator) Alive(uint64) bool                          { return true }
-func (*replicator) Rank([16]byte) int                          { return 0 }
-func (*replicator) Cross([16]byte, []byte, bool, func(uint64)) {}
-func (*replicator) Abroad() int                                { return 0 }
-func (*replicator) HandedOver() bool                           { return false }
-func (*replicator) Home() int                                  { return -1 }
-func (*replicator) Synced() bool                               { return true }
+func (f *replicator) Peers() int      { return int(f.peers.Load()) }
+func (*replicator) Alive(uint64) bool { return true }
 
 func (f *replicator) ClockSkew() (time.Duration, bool) {
 	skew := time.Duration(f.skew.Load())

@@ -346,18 +346,9 @@ func TestSlowConsumer(t *testing.T) {
 }
 
 // isolatedReplicator fakes a single-node region with no contact to other regions.
-type isolatedReplicator struct{ cart.Replicator }
+type isolatedReplicator struct{ cart.NoPeers }
 
-func (isolatedReplicator) Replicate([16]byte, []byte, func(uint64))              {}
-func (isolatedReplicator) Spread([16]byte, []byte, func(uint64))                 {}
-func (isolatedReplicator) Cross([16]byte, []byte, bool, func(uint64))            {}
-func (isolatedReplicator) Mark([16]byte, []byte)                                 {}
-func (isolatedReplicator) Peers() int                                            { return 0 }
-func (isolatedReplicator) Abroad() int                                           { return 0 }
-func (isolatedReplicator) Rank([16]byte) int                                     { return 0 }
-func (isolatedReplicator) Synced() bool                                          { return true }
-func (isolatedReplicator) ClockSkew() (time.Duration, bool)                      { return 0, false }
-func (isolatedReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
+func (isolatedReplicator) CaughtUp() bool { return false }
 
 // An EventSource that reconnects to a lagging region is accepted, and receives no state that it has already seen.
 func TestEventsInARegionThatIsBehind(t *testing.T) {

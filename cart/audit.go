@@ -62,23 +62,17 @@ func (s *Service) auditedRegions() []string {
 	if !s.env.Mode.Clustered() || !s.env.UsesLog() {
 		return nil
 	}
-	regions := s.env.Peers.Log.RemoteRegions()
-	if r, ok := s.env.Peers.Replicator.(regionRecaller); ok { // so that the pass reports them as left out
-		regions = slices.Concat(regions, r.Recalled())
-		slices.Sort(regions)
-	}
-	return slices.Compact(regions)
-}
 
-// regionRecaller is a [Replicator] that remembers regions which it has not seen since startup.
-type regionRecaller interface {
-	Recalled() []string
+	// The recalled regions are included so that the pass reports them as left out.
+	regions := slices.Concat(s.env.Peers.RemoteRegions(), s.env.Peers.Recalled())
+	slices.Sort(regions)
+	return slices.Compact(regions)
 }
 
 // filling reports whether the pull is making progress in comparing all carts with a region.
 func (s *Service) filling() bool {
 	return slices.ContainsFunc(s.PullStatus(), func(p PullStatus) bool {
-		_, reachable := s.env.Peers.Log.Losses(p.Region)
+		_, reachable := s.env.Peers.Losses(p.Region)
 		return p.FullPass && p.Err == nil && reachable
 	})
 }

@@ -103,7 +103,7 @@ func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func(
 }
 
 func (c customerCarts) Rank(id rules.ID) int                 { return c.s.env.Peers.Rank(id) }
-func (c customerCarts) CaughtUp() bool                       { return c.s.env.CaughtUp() }
+func (c customerCarts) CaughtUp() bool                       { return c.s.env.Peers.CaughtUp() }
 func (c customerCarts) StoreDown() bool                      { return c.s.env.Store.Down.Load() }
 func (c customerCarts) SlotsGained() (<-chan struct{}, bool) { return c.s.table.SlotsGained() }
 func (c customerCarts) Logged() <-chan struct{}              { return c.s.repair.Logged() }

@@ -19,6 +19,11 @@ func (p laggingPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 	time.AfterFunc(p.lag, func() { answer(nil, p.lag < time.Second) })
 }
 
+func (p laggingPeers) FetchFromHolders(id [16]byte, answer func([][]byte, bool)) {
+	const lacking = false
+	p.Fetch(id, lacking, answer)
+}
+
 // An erasure returns once all peers have it, but waits at most erasureWait for a hung peer. A read afterward gets
 // not-found without waiting.
 func TestErasureWaitsForPeers(t *testing.T) {

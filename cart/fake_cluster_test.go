@@ -13,6 +13,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/lookup"
 )
 
 // testCluster connects several Services in memory. Their messages are delayed, reordered and sometimes lost.
@@ -33,6 +34,8 @@ type testCluster struct {
 
 // node is a member of a testCluster. It implements Replicator for its Service.
 type node struct {
+	NoPeers
+
 	cluster *testCluster
 	start   uint64
 	s       *Service
@@ -206,8 +209,7 @@ func (n *node) Mark(id [16]byte, mark []byte) {
 	}
 }
 
-func (*node) ClockSkew() (time.Duration, bool) { return 0, false }
-func (n *node) Peers() int                     { return len(n.peers()) }
+func (n *node) Peers() int { return len(n.peers()) }
 
 func (n *node) Alive(holder uint64) bool {
 	return slices.ContainsFunc(n.peers(), func(p *node) bool { return p.start == holder })
@@ -222,11 +224,10 @@ func (n *node) Rank(id [16]byte) (rank int) {
 	return rank
 }
 
-func (*node) Cross([16]byte, []byte, bool, func(uint64)) {}
-func (*node) Abroad() int                                { return 0 }
-func (n *node) HandedOver() bool                         { return n.Peers() > 1 }
-func (*node) Home() int                                  { return -1 }
-func (n *node) Synced() bool                             { return n.synced.Load() }
+func (n *node) HandedOver() bool { return n.Peers() > 1 }
+func (n *node) CaughtUp() bool   { return n.Peers() > 0 && n.Synced() }
+func (*node) UsesLog() bool      { return false }
+func (n *node) Synced() bool     { return n.synced.Load() }
 
 func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
 	n.cluster.jobs.Go(func() {
@@ -245,6 +246,15 @@ func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
 		}
 		answer(payloads, complete)
 	})
+}
+
+func (n *node) FetchFromHolders(id [16]byte, answer func([][]byte, bool)) {
+	const lacking = false
+	n.Fetch(id, lacking, answer)
+}
+
+func (n *node) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
+	n.FetchFromHolders(id, asResult(done))
 }
 
 // recall answers a fetch as the real replicator does: from memory, or else from the local store.

@@ -8,11 +8,14 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/base/lookup"
 )
 
 // fakeReplicator records everything that a Service sends. The test sets the cluster's condition and supplies the
 // acknowledgements.
 type fakeReplicator struct {
+	NoPeers
+
 	mu           sync.Mutex
 	peers        int
 	handedOver   atomic.Bool
@@ -124,7 +127,11 @@ func (f *fakeReplicator) Alive(holder uint64) bool {
 	return holder != f.dead
 }
 
-func (f *fakeReplicator) Synced() bool { return true }
+// CaughtUp is false without a peer, which may have writes that this node lacks.
+func (f *fakeReplicator) CaughtUp() bool { return f.Peers() > 0 }
+
+// UsesLog is false, so the Service indexes its store.
+func (*fakeReplicator) UsesLog() bool { return false }
 
 func (f *fakeReplicator) Rank([16]byte) int {
 	f.mu.Lock()
@@ -145,6 +152,22 @@ func (f *fakeReplicator) Fetch(id [16]byte, lacking bool, answer func([][]byte, 
 		payloads = append(payloads, f.remoteStates...)
 	}
 	go answer(payloads, complete)
+}
+
+func (f *fakeReplicator) FetchFromHolders(id [16]byte, answer func([][]byte, bool)) {
+	const lacking = false
+	f.Fetch(id, lacking, answer)
+}
+
+func (f *fakeReplicator) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
+	f.FetchFromHolders(id, asResult(done))
+}
+
+// asResult adapts the callback of AskPeers to a fetch.
+func asResult(done func(lookup.Result)) func([][]byte, bool) {
+	return func(payloads [][]byte, complete bool) {
+		done(lookup.Result{Payloads: payloads, Unavailable: !complete})
+	}
 }
 
 // acknowledge makes a peer acknowledge the i-th replicated payload.

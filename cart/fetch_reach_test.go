@@ -6,27 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/internal/base/lookup"
 )
 
 // emptyHolders are peers whose carts only a fetch from all of them finds.
-type emptyHolders struct {
-	*fakeReplicator
-	source.Topology // for the methods that the test does not reach
-}
+type emptyHolders struct{ *fakeReplicator }
 
 func (emptyHolders) FetchFromHolders(_ [16]byte, answer func([][]byte, bool)) { go answer(nil, true) }
-
-func (emptyHolders) RegionsBehind() []string { return nil }
-
-func (emptyHolders) PrefersOtherZone() bool { return false }
-
-func (p emptyHolders) AskPeers(id [16]byte, _ lookup.Reach, done func(lookup.Result)) {
-	p.Fetch(id, false, func(payloads [][]byte, _ bool) { done(lookup.Result{Payloads: payloads}) })
-}
 
 func TestLoadAsksAllPeersOnlyIfTheStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -27,7 +27,7 @@ func (s *Service) PullStatus() []PullStatus {
 
 var errNoLog = errors.New("cart: the store has no change log")
 
-// Answer responds to a request from [LogReplicator.QueryRegion] in another region. It reads the store, so it may block.
+// Answer responds to a request from the [Replicator] of a node in another region. It reads the store, so it may block.
 func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	if s.env.Store.Log == nil {
 		return nil, errNoLog
@@ -46,13 +46,13 @@ type loggedStore struct {
 	store.ChangeLog
 }
 
-// newPuller returns nil unless both the store and the replicator support change logs.
+// newPuller returns nil unless this node is in a cluster and has a change log.
 func (s *Service) newPuller() *pull.Puller {
-	if s.env.Store.Log == nil || s.env.Peers.Log == nil || !s.env.Mode.SharesStore() {
+	if !s.env.WritesLog() || !s.env.Mode.Clustered() {
 		return nil
 	}
 	return pull.New(pull.Options{
-		Regions: s.env.Peers.Log,
+		Regions: s.env.Peers,
 		Store:   s.env.Store.Log,
 		Tasks:   s.env.Tasks,
 		Elapsed: s.env.Clock.Elapsed,

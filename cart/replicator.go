@@ -5,28 +5,12 @@ import (
 	"cartd/cart/store"
 )
 
-// The interfaces to the other nodes. They are declared in an internal package, which documents their methods.
-type (
-	// Replicator sends changes to the other nodes, and reports on the cluster. Its methods must not block, and must
-	// call their callbacks asynchronously, from any goroutine.
-	Replicator = source.Replicator
-	// FullReplicator is a [Replicator] with every optional capability.
-	FullReplicator = source.FullReplicator
-	// CoverageReporter is a [Replicator] that knows when a lost holder has been replaced.
-	CoverageReporter = source.CoverageReporter
-	// CatchUpReporter is a [Replicator] that tracks anti-entropy with remote regions.
-	CatchUpReporter = source.CatchUpReporter
-	// ReachReporter is a [Replicator] that knows which regions are reachable.
-	ReachReporter = source.ReachReporter
-	// Offerer is a [Replicator] that can address a single peer.
-	Offerer = source.Offerer
-	// RegionConfirmer is a [Replicator] that lets a write wait for remote regions.
-	RegionConfirmer = source.RegionConfirmer
-	// RegionCounter is a [Replicator] that knows of forgotten regions.
-	RegionCounter = source.RegionCounter
-	// LogReplicator is a [Replicator] that can leave saved changes to the change logs of the regions' stores.
-	LogReplicator = source.LogReplicator
-)
+// Replicator sends changes to the other nodes, and reports on the cluster. It is declared in an internal package, which documents
+// its parts.
+type Replicator = source.Replicator
+
+// NoPeers is the [Replicator] of a standalone node. A replicator for a test can embed it.
+type NoPeers = source.NoPeers
 
 // EffectiveDurability returns the durability for requests that name none, given the configured default. If too few regions
 // remain for it, each forgotten region lowers the number by one. A region that is only unreachable, or that was never
@@ -36,11 +20,7 @@ func (s *Service) EffectiveDurability(configured store.Durability) store.Durabil
 	if need <= 1 {
 		return configured
 	}
-	counter := s.env.Peers.RegionCounter
-	if counter == nil {
-		return configured
-	}
-	remaining, forgotten := counter.RegionCounts()
+	remaining, forgotten := s.env.Peers.RegionCounts()
 	return configured.WithRegions(min(need, max(remaining, need-forgotten)))
 }
 

@@ -140,7 +140,7 @@ func New(o Options) *Service {
 		ticketSecrets: o.TicketSecrets,
 		env:           env,
 	}
-	s.caughtUp = func() bool { return s.knowsCluster() && env.CaughtUp() }
+	s.caughtUp = func() bool { return s.knowsCluster() && env.Peers.CaughtUp() }
 	if s.ticketSecrets == nil {
 		s.ticketSecrets = randomTicketSecrets()
 	}

@@ -86,19 +86,13 @@ func (db *loggingStore) DropLog(context.Context) error {
 	return nil
 }
 
-// loggingPeers is the LogReplicator of a single region's coordinator.
+// loggingPeers is the Replicator of a single region's coordinator.
 type loggingPeers struct {
 	*fakeReplicator
 	old atomic.Bool // a node without a log is running
 }
 
-func (p *loggingPeers) UsesLog() bool                                { return !p.old.Load() }
-func (*loggingPeers) SetLogReadable(bool)                            {}
-func (*loggingPeers) Coordinates() bool                              { return true }
-func (*loggingPeers) RemoteRegions() []string                        { return nil }
-func (*loggingPeers) Losses(string) (uint64, bool)                   { return 0, false }
-func (*loggingPeers) QueryRegion(string, []byte, func([]byte, bool)) {}
-func (*loggingPeers) Pulled(string, uint64, int, bool)               {}
+func (p *loggingPeers) UsesLog() bool { return !p.old.Load() }
 
 func newLoggingStore() *loggingStore {
 	return &loggingStore{fakeStore: newFakeStore()}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartd/cart/internal/flush"
-	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -17,7 +16,6 @@ const sameZone, otherZone = 1, 2
 // zonedPeers has a peer in another zone, unless lost is set.
 type zonedPeers struct {
 	*fakeReplicator
-	source.Topology // for the methods that these tests do not reach
 
 	prefers bool // the result of PrefersOtherZone
 	lost    bool

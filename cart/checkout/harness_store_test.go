@@ -8,9 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/storetest/memstore"
 	"cartd/crdt"
+	"cartd/internal/base/lookup"
 )
 
 // database holds the stored carts of a region.
@@ -40,29 +42,24 @@ func (r *region) connect(alive context.Context) *memstore.Store {
 
 var errDead = errors.New("the process was killed")
 
-// catchingUp is a cart.CatchUpReporter with a fixed answer.
-type catchingUp struct {
-	noPeers
+// noPeers is the cart.Replicator of the only node of a region. Its callbacks run on the scheduler.
+type noPeers struct {
+	cart.NoPeers
+	*scheduler
 	caughtUp bool
 }
 
-func (c catchingUp) CaughtUp() bool { return c.caughtUp }
+func (n noPeers) CaughtUp() bool { return n.caughtUp }
 
-// noPeers is the cart.Replicator of the only node of a region.
-type noPeers struct{ *scheduler }
+func (noPeers) UsesLog() bool { return false }
 
-func (noPeers) Replicate([16]byte, []byte, func(uint64))   {}
-func (noPeers) Spread([16]byte, []byte, func(uint64))      {}
-func (noPeers) Mark([16]byte, []byte)                      {}
-func (noPeers) Cross([16]byte, []byte, bool, func(uint64)) {}
-func (noPeers) Abroad() int                                { return 0 }
-func (noPeers) Peers() int                                 { return 0 }
-func (noPeers) HandedOver() bool                           { return false }
-func (noPeers) ClockSkew() (time.Duration, bool)           { return 0, false }
-func (noPeers) Alive(uint64) bool                          { return false }
-func (noPeers) Home() int                                  { return -1 }
-func (noPeers) Rank([16]byte) int                          { return 0 }
-func (noPeers) Synced() bool                               { return true }
+func (n noPeers) FetchFromHolders(_ [16]byte, answer func([][]byte, bool)) {
+	n.after(0, func() { answer(nil, true) })
+}
+
+func (n noPeers) AskPeers(_ [16]byte, _ lookup.Reach, done func(lookup.Result)) {
+	n.after(0, func() { done(lookup.Result{}) })
+}
 
 func (n noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 	n.after(0, func() { answer(nil, true) })

@@ -108,7 +108,7 @@ func (r *region) boot() {
 	db := r.connect(p.ctx)
 	p.carts = cart.New(cart.Options{
 		Store: db, Shared: db, FullIndex: true, AuditRate: -1,
-		Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
+		Replicator: noPeers{scheduler: w.scheduler, caughtUp: w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
 		KeepPrices:  r.keepPrices,

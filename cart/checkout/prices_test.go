@@ -32,7 +32,7 @@ func newMarket(w *world, name string, products shoptest.Products) *market {
 	db := m.connect(m.ctx)
 	m.carts = cart.New(cart.Options{
 		Store: db, Shared: db, FullIndex: true, AuditRate: -1,
-		Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Replicator: noPeers{scheduler: w.scheduler}, Limits: limits, Scheduler: w.scheduler,
 		Now: w.now, Elapsed: func() time.Duration { return w.elapsed }, LiveCatalog: m.catalog,
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 	})

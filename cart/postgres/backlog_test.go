@@ -19,23 +19,11 @@ import (
 )
 
 // instantReplicator is a Replicator whose peers acknowledge every change immediately.
-type instantReplicator struct{}
+type instantReplicator struct{ cart.NoPeers }
 
 func (instantReplicator) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(1) }
-func (instantReplicator) Spread([16]byte, []byte, func(uint64))             {}
-func (instantReplicator) ClockSkew() (time.Duration, bool)                  { return 0, false }
-func (instantReplicator) Mark([16]byte, []byte)                             {}
-func (instantReplicator) Cross([16]byte, []byte, bool, func(uint64))        {}
-func (instantReplicator) Abroad() int                                       { return 0 }
 func (instantReplicator) Peers() int                                        { return 2 }
-func (instantReplicator) HandedOver() bool                                  { return false }
 func (instantReplicator) Alive(uint64) bool                                 { return true }
-func (instantReplicator) Home() int                                         { return -1 }
-func (instantReplicator) Rank([16]byte) int                                 { return 0 }
-func (instantReplicator) Synced() bool                                      { return true }
-func (instantReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
-	go answer(nil, true)
-}
 
 // flakyStore is a Store whose commits fail while down is set.
 type flakyStore struct {

@@ -202,7 +202,7 @@ func BenchmarkSeeding(b *testing.B) {
 				}
 			}
 			for b.Loop() {
-				service := cart.New(cart.Options{Store: unclosableStore{s}, Shared: s, FullIndex: true, Replicator: noPeers{}, Placed: true})
+				service := cart.New(cart.Options{Store: unclosableStore{s}, Shared: s, FullIndex: true, Replicator: cart.NoPeers{}, Placed: true})
 				service.Keep(own, [64]uint64{})
 				for again := time.Tick(100 * time.Microsecond); !service.Indexed(); {
 					<-again
@@ -219,11 +219,6 @@ func BenchmarkSeeding(b *testing.B) {
 type unclosableStore struct{ *Store }
 
 func (unclosableStore) Close() error { return nil }
-
-// noPeers is a Replicator without peers.
-type noPeers struct{ cart.Replicator }
-
-func (noPeers) Peers() int { return 0 }
 
 // BenchmarkPooler commits an add and loads the cart, alternating between a direct connection and PgBouncer.
 func BenchmarkPooler(b *testing.B) {

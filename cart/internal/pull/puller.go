@@ -23,7 +23,7 @@ const (
 // ErrUnreachable means that there is no link to a region.
 var ErrUnreachable = errors.New("the region is unreachable")
 
-// Regions is the cart service's LogReplicator, which documents the methods.
+// Regions is the part of the cart service's Replicator that a Puller uses.
 type Regions interface {
 	UsesLog() bool
 	Coordinates() bool

@@ -41,7 +41,7 @@ func (l *logReader) run() {
 	l.carts.SetPartialIndex(true)
 	defer l.carts.SetPartialIndex(false)
 	defer l.Rollbacks.Following.Store(false)
-	defer l.setLogReadable(true)
+	defer l.Peers.SetLogReadable(true)
 	for l.UsesLog() && !l.Tasks.Stopping() {
 		wake := l.wake.Next()
 		more := l.readLog()
@@ -80,7 +80,7 @@ func (l *logReader) readLog() (more bool) {
 		l.Store.Down.Store(t.failing)
 	}
 	outage := t.failing && l.Clock.Elapsed()-t.readAt >= int64(logOutageAfter)
-	l.setLogReadable(!outage)
+	l.Peers.SetLogReadable(!outage)
 
 	was := l.incarnation
 	l.incarnation = l.Store.Incarnation()
@@ -98,13 +98,6 @@ func (l *logReader) readLog() (more bool) {
 		l.recheck.restart(urgent)
 	}
 	return page.More
-}
-
-// setLogReadable tells the peers, if there are any, whether this node can read the log and so be their coordinator.
-func (j *Job) setLogReadable(readable bool) {
-	if j.Peers.Log != nil {
-		j.Peers.Log.SetLogReadable(readable)
-	}
 }
 
 // tail reads the change log, and refreshes the resident carts that lack a logged change. It thereby finds the changes

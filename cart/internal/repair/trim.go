@@ -46,7 +46,7 @@ func (j *Job) logAge() (time.Duration, error) {
 	if !j.Mode.Clustered() {
 		return j.standaloneLogAge()
 	}
-	hasRemoteRegions := j.Peers.Confirmer != nil && j.Peers.Confirmer.Regions() > 1
+	hasRemoteRegions := j.Peers.Regions() > 1
 	if hasRemoteRegions && j.UsesLog() {
 		return RemoteLogAge, nil
 	}

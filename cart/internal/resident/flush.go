@@ -119,8 +119,7 @@ func (t *Table) StoredUpTo(at int64) bool {
 
 // replaced reports whether another process has taken a lost peer's place and received all unsaved changes.
 func (t *Table) replaced(lost flush.Loss) bool {
-	peers := t.Peers.Coverage
-	return peers != nil && peers.CoveredPeers() >= lost.Peers
+	return t.Peers.CoveredPeers() >= lost.Peers
 }
 
 // underReplicated returns the number of carts with an unsaved change that too few live nodes are known to hold. Changes

@@ -76,14 +76,13 @@ func (s *stubStore) Commit(context.Context, []store.Change) error {
 
 // stubPeers is a replicator whose peers never respond.
 type stubPeers struct {
-	source.Replicator
+	source.NoPeers
 	linked int
 	gone   atomic.Uint64 // the start id of a dead peer
 }
 
 func newStubPeers(linked int) *stubPeers {
-	standalone := source.NewEnv(source.Options{Store: newStubStore()})
-	return &stubPeers{Replicator: standalone.Peers.Replicator, linked: linked}
+	return &stubPeers{linked: linked}
 }
 
 func (p *stubPeers) Peers() int               { return p.linked }

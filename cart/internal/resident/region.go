@@ -108,14 +108,11 @@ const (
 // It sends the whole cart. A node would hold a delta without knowing whether its region has the base, and checking that
 // would take a second round trip.
 func (t *Table) awaitRegionsLocked(ctx context.Context, r *Cart, state *crdt.State, want store.Durability) (regions int, enough bool) {
-	need, all := want.Regions(), 1
+	need := want.Regions()
 	if need == 0 {
 		return 0, true
 	}
-	remote := t.Peers.Confirmer
-	if remote != nil {
-		all = remote.Regions()
-	}
+	all := t.Peers.Regions()
 	if need < 0 {
 		need = all
 	}
@@ -138,7 +135,7 @@ func (t *Table) awaitRegionsLocked(ctx context.Context, r *Cart, state *crdt.Sta
 		if r.durable != nil && extentOf(r.durable).covers(state) {
 			state = r.durable
 		}
-		remote.CrossAndConfirm(r.id, statePayload(state), held)
+		t.Peers.CrossAndConfirm(r.id, statePayload(state), held)
 		enough = r.awaitForLocked(ctx, ConfirmWait, func() bool { return 1+len(others) >= need })
 	}
 	return 1 + len(others), enough

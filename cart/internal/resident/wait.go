@@ -123,7 +123,7 @@ func (t *Table) isLeftOver(c *rules.Context, state *crdt.State) bool {
 		return false
 	}
 	age := t.Clock.Moment().Sub(state.Lifetime.Created.Time())
-	return age > CreationLag && t.CaughtUp()
+	return age > CreationLag && t.Peers.CaughtUp()
 }
 
 // AwaitDurable waits until the latest state, or a later one, is durable and has reached want. It returns the durability

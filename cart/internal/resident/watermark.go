@@ -126,8 +126,8 @@ func (m watermark) isErasureQuery() bool { return !m.stored.nonEmpty() && !m.dur
 
 // replyIfErased answers a peer's erasure query with the tombstone, if the index shows the cart as erased.
 func (t *Table) replyIfErased(peer uint64, id rules.ID) {
-	if r := t.Peers.Offerer; r != nil && t.shard(id).isErased(id) {
-		r.Offer(peer, id, tombstonePayload())
+	if t.shard(id).isErased(id) {
+		t.Peers.Offer(peer, id, tombstonePayload())
 	}
 }
 

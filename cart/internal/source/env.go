@@ -38,7 +38,7 @@ type Options struct {
 	Logger     *slog.Logger
 }
 
-// NewEnv resolves the capabilities of the store and the replicator, and fills in defaults.
+// NewEnv returns the Env for o, and fills in defaults.
 func NewEnv(o Options) *Env {
 	e := &Env{Mode: modeOf(o), Scheduler: o.Scheduler, Log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler))}
 	if e.Scheduler == nil {
@@ -93,42 +93,19 @@ func (m Mode) DefersSaves() bool { return m == ClusterShared }
 func (m Mode) CommitIsSafe() bool { return m != ClusterLocal }
 
 // WritesLog reports whether this node's commits are logged, which does not depend on the other nodes.
-func (e *Env) WritesLog() bool {
-	hasSharedLog := e.Mode.SharesStore() && e.Store.Log != nil
-	peersSupportLog := !e.Mode.Clustered() || e.Peers.Log != nil
-	return hasSharedLog && peersSupportLog
-}
+func (e *Env) WritesLog() bool { return e.Store.Log != nil }
 
 // UsesLog reports whether this node finds missed changes through the store's change log. In a cluster, that can change at
 // any time, because it requires that all nodes write the log.
-func (e *Env) UsesLog() bool {
-	if !e.WritesLog() {
-		return false
-	}
-	return !e.Mode.Clustered() || e.Peers.Log.UsesLog()
-}
+func (e *Env) UsesLog() bool { return e.WritesLog() && e.Peers.UsesLog() }
 
 // Coordinates reports whether this node does the work that is needed once per store.
-func (e *Env) Coordinates() bool {
-	hasCoordinator := e.Mode == ClusterShared && e.Peers.Log != nil
-	return !hasCoordinator || e.Peers.Log.Coordinates()
-}
+func (e *Env) Coordinates() bool { return !e.Mode.SharesStore() || e.Peers.Coordinates() }
 
 // HeardFromAll reports whether this node is in sync with every node and region that could have changes it lacks.
 func (e *Env) HeardFromAll() bool {
 	inSync := e.Peers.QuorumReachable() && e.Peers.Synced()
-	if !inSync || e.Store.Emptied() {
-		return false
-	}
-	return e.Peers.reach == nil || e.Peers.reach.ReachesAll()
-}
-
-// CaughtUp reports whether this node has received the writes of all regions, apart from the most recent ones.
-func (e *Env) CaughtUp() bool {
-	if e.Peers.catchUp != nil {
-		return e.Peers.catchUp.CaughtUp()
-	}
-	return !e.Mode.Clustered() || e.HeardFromAll()
+	return inSync && !e.Store.Emptied() && e.Peers.ReachesAll()
 }
 
 // Shards is the number of parts into which the first byte of their ids divides the carts in memory. Jobs work through one at

@@ -9,60 +9,22 @@ import (
 	"cartd/internal/base/lookup"
 )
 
-// Peers is a node's replicator, with its optional interfaces resolved once. A standalone node has one without peers.
+// Peers is a node's replicator, with the rules for what it sends and accepts. A standalone node has [NoPeers].
 type Peers struct {
 	Replicator
-	Topology
 	Tolerate int // how many peers, together with this node, form a write quorum
 	env      *Env
-
-	// These are nil if the replicator does not implement them.
-	Coverage      CoverageReporter
-	Offerer       Offerer
-	Confirmer     RegionConfirmer
-	RegionCounter RegionCounter
-	Log           LogReplicator
-	catchUp       CatchUpReporter
-	reach         ReachReporter
 
 	rejected struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
 }
 
 func newPeers(e *Env, o Options) *Peers {
-	r := o.Replicator
-	if r == nil {
-		r = noPeers{}
+	p := &Peers{Replicator: o.Replicator, Tolerate: max(o.Tolerate, 1), env: e}
+	if p.Replicator == nil {
+		p.Replicator = NoPeers{}
 	}
-	p := &Peers{Replicator: r, Topology: noTopology{r}, Tolerate: max(o.Tolerate, 1), env: e}
-	if topology, ok := r.(Topology); ok {
-		p.Topology = topology
-	}
-	p.Coverage, _ = r.(CoverageReporter)
-	p.Offerer, _ = r.(Offerer)
-	p.Confirmer, _ = r.(RegionConfirmer)
-	p.RegionCounter, _ = r.(RegionCounter)
-	p.Log, _ = r.(LogReplicator)
-	p.catchUp, _ = r.(CatchUpReporter)
-	p.reach, _ = r.(ReachReporter)
 	return p
 }
-
-// noPeers is the [Replicator] of a standalone node, which is the first owner of every cart.
-type noPeers struct{}
-
-func (noPeers) Replicate([16]byte, []byte, func(uint64))              {}
-func (noPeers) Spread([16]byte, []byte, func(uint64))                 {}
-func (noPeers) Mark([16]byte, []byte)                                 {}
-func (noPeers) Cross([16]byte, []byte, bool, func(uint64))            {}
-func (noPeers) Abroad() int                                           { return 0 }
-func (noPeers) Peers() int                                            { return 0 }
-func (noPeers) HandedOver() bool                                      { return false }
-func (noPeers) ClockSkew() (time.Duration, bool)                      { return 0, false }
-func (noPeers) Alive(uint64) bool                                     { return false }
-func (noPeers) Home() int                                             { return -1 }
-func (noPeers) Rank([16]byte) int                                     { return 0 }
-func (noPeers) Synced() bool                                          { return true }
-func (noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { go answer(nil, true) }
 
 // QuorumReachable reports whether enough peers are linked to form a write quorum.
 func (p *Peers) QuorumReachable() bool { return p.Peers() >= p.Tolerate }
