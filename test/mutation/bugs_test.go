@@ -251,7 +251,7 @@ var bugsBetweenRegions = []bug{
 	},
 	{
 		"have regions confirm an older state than the write's", "cart",
-		"remote.CrossAndConfirm(r.id, statePayload(state), held)", "remote.CrossAndConfirm(r.id, statePayload(r.oldest), held)",
+		"t.Peers.CrossAndConfirm(r.id, statePayload(state), held)", "t.Peers.CrossAndConfirm(r.id, statePayload(r.oldest), held)",
 		[]string{"regions"},
 		"regions=2",
 	},
