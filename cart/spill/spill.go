@@ -1,8 +1,6 @@
 // Package spill reads and writes spill files. A spill file holds a node's unsaved changes from the moment that the node
 // begins to stop. It is needed until the store or enough peers have the changes, or the next process has loaded them.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // A file consists of a header, one record per change, and an end marker. A record is the payload's length (4 bytes),
 // the cart id, the payload in the replication encoding, and a checksum of the id and payload (8 bytes). Integers are
 // big-endian. The end marker is a length of 0 on its own. A file without it is incomplete.

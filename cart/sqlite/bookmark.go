@@ -10,7 +10,7 @@ import (
 	"cartd/cart/store"
 )
 
-// The table is created on first use and not by a migration, because earlier releases reject an unknown schema version.
+// The table is created on first use and not by a migration, because 0.11.0 rejects an unknown schema version.
 const (
 	createBookmarks = "CREATE TABLE IF NOT EXISTS bookmarks (name TEXT PRIMARY KEY, value BLOB NOT NULL)"
 	putBookmark     = "INSERT OR REPLACE INTO bookmarks (name, value) VALUES (?, ?)"

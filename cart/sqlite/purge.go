@@ -216,7 +216,7 @@ func (s *Store) readSample(ctx context.Context, before int64, after rules.ID, li
 	return found, rows.Err()
 }
 
-// The table is created on first use and not by a migration, because earlier releases reject an unknown schema version.
+// The table is created on first use and not by a migration, because 0.11.0 rejects an unknown schema version.
 const (
 	createPurgeTimers = "CREATE TABLE IF NOT EXISTS purge_timers (id INTEGER PRIMARY KEY CHECK (id = 1), timers BLOB NOT NULL)"
 	putPurgeTimers    = "INSERT OR REPLACE INTO purge_timers (id, timers) VALUES (1, ?)"

@@ -10,7 +10,7 @@ import (
 	"cartd/cart/store"
 )
 
-// The table is not created by a migration, because earlier releases reject an unknown schema version.
+// The table is not created by a migration, because 0.11.0 rejects an unknown schema version.
 const (
 	createReviews = `CREATE TABLE IF NOT EXISTS reviews (
 		queue INTEGER NOT NULL, key INTEGER NOT NULL, id BLOB NOT NULL, PRIMARY KEY (queue, key)) WITHOUT ROWID`
