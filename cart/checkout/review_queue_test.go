@@ -105,7 +105,12 @@ func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
 	w.us.kill()
 	w.onlyEU, w.route = true, only("Attribute", trip{request: never})
 	w.sleep(5 * time.Second)
-	r.restart(func() { w.ahead, r.stored.Timers = rules.CustomerTimeToLive+rules.TimeToSweep+time.Hour, nil })
+	r.restart(func() {
+		w.ahead, r.stored.Timers = rules.CustomerTimeToLive+rules.TimeToSweep+time.Hour, nil
+		for range 10 { // so that the purge of the guest's cart is not unusually large, which would delay the sweep
+			r.database[rules.NewID()] = &rules.State{Erased: true}
+		}
+	})
 	equal(t, "swept while the ledger hangs", sweptAfter(65*time.Minute), false)
 	w.route = prompt
 	equal(t, "swept", sweptAfter(time.Hour), true)
