@@ -135,8 +135,8 @@ var bugs = []bug{
 		"fail over",
 	},
 	{
-		"forward a request twice", "gossip",
-		"if own || forwarded {", "if own {",
+		"forward a request twice", "test/sim",
+		"here := forwarded || n.core.Forward(", "here := n.core.Forward(",
 		[]string{"forward"},
 		"resize",
 	},
