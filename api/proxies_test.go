@@ -61,18 +61,11 @@ func TestSpellingsOfUTF8(t *testing.T) {
 	})
 }
 
-// Proxies must not compress secrets or events, also if the cart's owner runs a release that did not tell them so.
+// Proxies must not compress secrets or events.
 func TestNoTransform(t *testing.T) {
 	s := open(t, dev)
-	olderOwner := roundTrip(func(r *http.Request) (*http.Response, error) {
-		response, err := (&handlerOwner{Handler: s.handler}).RoundTrip(r)
-		if err == nil {
-			response.Header.Set("Cache-Control", "no-store")
-		}
-		return response, err
-	})
 	c := s.create(`{"currency":"EUR"}`)
-	for _, entry := range []*shop{s, forwardThrough(s, olderOwner)} {
+	for _, entry := range []*shop{s, forwardThrough(s, &handlerOwner{Handler: s.handler})} {
 		for name, a := range map[string]response{
 			"a new cart":     entry.do("POST", "/v1/carts", `{"currency":"EUR"}`),
 			"a ticket":       entry.do("POST", c.path+ticketsPath, "", "Cart-Token", c.token),

@@ -147,62 +147,6 @@ func TestSlowShopLeavesRoomForOtherRequests(t *testing.T) {
 	node.do("POST", c.path+"/quote", "", c.credentials...).wantProblem(503, "overloaded", "")
 }
 
-// ownerPool is a Forwarder with one owner. Like a node, it has a limited number of connections for requests that are not
-// streams, and a request waits for a free one.
-type ownerPool struct {
-	owner http.RoundTripper
-	busy  chan struct{}
-}
-
-func (p ownerPool) Forward(_ rules.ID, stream bool, try func(Owner) bool) (here bool) {
-	if !stream {
-		p.busy <- struct{}{}
-		defer func() { <-p.busy }()
-	}
-	return !try(toOwner(p.owner))
-}
-
-func (ownerPool) MakesCarts() bool { return true }
-
-// Forwarded adds that wait for a slow catalog do not take all connections to their owner.
-func TestSlowCatalogLeavesConnectionsForOtherRequests(t *testing.T) {
-	service := open(t, withLiveCatalog).service
-	synctest.Test(t, func(t *testing.T) {
-		pool := ownerPool{busy: make(chan struct{}, 128), owner: roundTrip(func(r *http.Request) (*http.Response, error) {
-			if r.Method == http.MethodPost {
-				time.Sleep(cart.CatalogWait)
-			}
-			return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: http.NoBody}, nil
-		})}
-		s := &Server{timeout: 2 * time.Second, service: service, forwarder: pool, log: slog.New(slog.DiscardHandler), observer: newObserver(Options{})}
-		mux := chi.NewRouter()
-		forwarding := mux.With(s.forward(singleResponse))
-		forwarding.Post(lineItemsRoute, http.NotFound)
-		forwarding.Get(cartRoute, http.NotFound)
-		send := func(method, path string) {
-			mux.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, "/v1/carts/x"+path, nil))
-		}
-		var adding sync.WaitGroup
-		defer adding.Wait()
-		for range 2 * cap(pool.busy) {
-			adding.Go(func() { send("POST", lineItemsPath) })
-		}
-		synctest.Wait()
-		began := time.Now()
-		send("GET", "")
-		if time.Since(began) != 0 {
-			t.Errorf("a read waited %v for a connection", time.Since(began))
-		}
-
-		adding.Wait()
-		adding.Go(func() { send("POST", lineItemsPath) })
-		synctest.Wait()
-		if len(pool.busy) != 1 {
-			t.Error("a single add does not use the pool, which is faster")
-		}
-	})
-}
-
 // Adds consult the catalog even if quotes do not, so their owner needs the same time.
 func TestKeepPricesStillAllowsForTheCatalog(t *testing.T) {
 	s := &Server{service: open(t, withLiveCatalog, func(_ *Options, o *cart.Options) { o.KeepPrices = true }).service}

@@ -7,12 +7,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"cartd/api/internal/etag"
 	"cartd/api/ucp"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
@@ -20,7 +18,7 @@ import (
 )
 
 // forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because
-// the forwarding node has applied the limits, and because a node of an older release passes on a client's own header.
+// the forwarding node has applied the limits.
 const forwardedClientHeader = "Cart-Client-Address"
 
 // Forwarder routes requests to the nodes that own a cart.
@@ -67,8 +65,10 @@ func (s *Server) forward(kind responseKind) middleware {
 				next.ServeHTTP(w, r)
 				return
 			}
+			// A request that waits for the shop has a long timeout. It is sent like a stream, whose connection detects a hung owner.
+			longLived := stream || s.shopWait(r) > 0
 			var y *relay
-			here := s.tryOwners(r, id, stream, func(owner Owner) bool {
+			here := s.forwarder.Forward(id, longLived, func(owner Owner) bool {
 				if !s.ownerSupports(owner, r) {
 					return false
 				}
@@ -88,20 +88,6 @@ func (s *Server) forward(kind responseKind) middleware {
 			}
 		})
 	}
-}
-
-// maxPooledAdds is how many requests that may wait for the shop's catalog can use a [Forwarder]'s ordinary connections at
-// once. It is half of a node's connections to an owner that runs a release before 0.5.0.
-const maxPooledAdds = 64
-
-// tryOwners calls the Forwarder. Requests that wait for the shop are sent like streams, so that a slow shop cannot use up
-// the connections. Adds rarely wait and streams cost more, so adds are sent that way only when they pile up.
-func (s *Server) tryOwners(r *http.Request, id rules.ID, stream bool, try func(Owner) bool) (here bool) {
-	if s.catalogWait(r) > 0 {
-		defer s.adding.Add(-1)
-		stream = s.adding.Add(1) > maxPooledAdds
-	}
-	return s.forwarder.Forward(id, stream || s.shopWait(r) > 0, try)
 }
 
 // destination returns the cart whose owners should handle r. ok is false if any node can handle it.
@@ -145,7 +131,6 @@ type relay struct {
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeoutOf(r) + s.catalogWait(r))}
 	removeHopByHop(y.header)
-	normalizeHeaders(y.header)
 	if !callerOf(w).trusted() { // owners trust the trace context of a forwarded request
 		y.header.Del("Traceparent")
 		y.header.Del("Tracestate")
@@ -174,19 +159,6 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 		y.header.Set("Idempotency-Key", rules.DrawKey())
 	}
 	return y
-}
-
-// normalizeHeaders removes the credentials of proxies from h and undoes their changes to entity tags. Owners that run
-// version 0.1.0 would reject both.
-func normalizeHeaders(h http.Header) {
-	if h["Authorization"] != nil {
-		h["Authorization"] = credentials(h)
-	}
-	for _, name := range []string{"If-Match", "If-None-Match"} {
-		if values := h[name]; values != nil {
-			h[name] = slices.Collect(etag.All(values))
-		}
-	}
 }
 
 // request gives r the headers and body of the forwarded request, and returns r.
@@ -373,12 +345,6 @@ func (y *relay) copyHeader(response *http.Response) {
 	}
 	if y.generatedKey {
 		response.Header.Del("Idempotent-Replayed") // it refers to an earlier forwarding attempt, not to a client retry
-	}
-	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // only version 0.1.0 returns such long contexts
-		response.Header.Del("Cart-Context")
-	}
-	if response.StatusCode < http.StatusMultipleChoices && response.Header.Get("Cache-Control") == "no-store" { // from an older release
-		response.Header["Cache-Control"] = noStore
 	}
 	h := y.w.Header()
 	for name, values := range response.Header {

@@ -89,7 +89,6 @@ type Server struct {
 	timeout    time.Duration
 	deadlines  sharedDeadline
 	forwarder  Forwarder
-	adding     atomic.Int64 // requests in Forward that may wait for the shop's catalog
 	ready      func() bool
 	log        *slog.Logger
 	observer   *observer

@@ -54,21 +54,6 @@ func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	}
 }
 
-func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
-	s := open(t)
-	c := s.create(`{"currency":"EUR"}`)
-	old := roundTrip(func(r *http.Request) (*http.Response, error) {
-		response, err := (&handlerOwner{Handler: s.handler}).RoundTrip(r)
-		if err == nil {
-			response.Header.Set("Cart-Context", strings.Repeat("A", 4<<10))
-		}
-		return response, err
-	})
-	if seen := forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("Cart-Context"); seen != "" {
-		t.Errorf("got a context of %d bytes, want none", len(seen))
-	}
-}
-
 func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
 	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = rules.Limits{Lines: 100, Quantity: 1_000_000} })
 	c := s.create(`{"currency":"EUR"}`)

@@ -46,9 +46,6 @@ func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	return readings
 }
 
-// errNoStatus is wrapped by the error for an unexpected HTTP status.
-var errNoStatus = errors.New("is this a node's --admin-listen address?")
-
 // fetchDocument reads a status from the admin listener at address. It also returns the raw response, which keeps any
 // fields that this release does not know.
 func fetchDocument(ctx context.Context, address, path string) (doc *status.Document, raw []byte, err error) {
@@ -60,8 +57,10 @@ func fetchDocument(ctx context.Context, address, path string) (doc *status.Docum
 		return nil, nil, err
 	case code == http.StatusBadGateway && path != statusPath: // the node could not reach its peer
 		return nil, nil, errors.New(printable(strings.TrimSpace(string(raw[:min(len(raw), 500)]))))
+	case code != http.StatusOK && path != statusPath:
+		return nil, nil, errors.New("no status was relayed, as happens while a node starts or stops; retry, or list its admin address in --admin")
 	case code != http.StatusOK:
-		return nil, nil, fmt.Errorf("unexpected response %d %s; %w", code, http.StatusText(code), errNoStatus)
+		return nil, nil, fmt.Errorf("unexpected response %d %s; is this a node's --admin-listen address?", code, http.StatusText(code))
 	}
 	doc = new(status.Document)
 	if err := json.Unmarshal(raw, doc); err != nil {
@@ -269,19 +268,9 @@ func linkedNonMembers(doc *status.Document) (peers []status.Member) {
 	return peers
 }
 
-// fetchPeerStatus reads the status of m through the admin listener at via. Older releases cannot relay a status, so for
-// them it tries the same admin port at the host of m.
+// fetchPeerStatus reads the status of m through the admin listener at via.
 func fetchPeerStatus(ctx context.Context, via string, m status.Member) (*status.Document, []byte, error) {
 	doc, raw, err := fetchDocument(ctx, via, statusPath+"/"+m.StartID)
-	if errors.Is(err, errNoStatus) {
-		host, _, _ := net.SplitHostPort(m.GossipAddress)
-		_, port, _ := net.SplitHostPort(via)
-		doc, raw, err = fetchDocument(ctx, net.JoinHostPort(host, port), statusPath)
-		reached := err == nil && doc.Node != nil && doc.Node.StartID == m.StartID
-		if !reached {
-			err = errors.New("an older release cannot relay this node's status; list its admin address in --admin")
-		}
-	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", status.ShortName(m.Name), err)
 	}

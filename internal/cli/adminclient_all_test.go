@@ -43,7 +43,7 @@ func TestStatusOfAllReportsEachProblem(t *testing.T) {
 	address := admin.Listener.Addr().String()
 	code, stdout, stderr := cartd(t, "status", "--all", "--json", "--admin", address)
 	const want = "cartd: 127.0.0.1:3: connection refused\n" +
-		"127.0.0.1:4: an older release cannot relay this node's status; list its admin address in --admin\n" +
+		"127.0.0.1:4: no status was relayed, as happens while a node starts or stops; retry, or list its admin address in --admin\n" +
 		"127.0.0.1:5: the node was lost\n"
 	if code != 1 || strings.Count(stdout, "\n") != 2 || stderr != want {
 		t.Errorf("got exit code %d, want 1 and two documents; output:\n%s%s", code, stdout, stderr)

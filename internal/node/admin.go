@@ -196,7 +196,7 @@ func (n *Node) askPeer(ctx context.Context, start uint64, method, host, path str
 }
 
 // relayStatus handles GET /debug/cluster/{start}. It fetches the status of the peer with that start id over the link
-// port, so that admin listeners can stay on the loopback address. A peer of an older release responds with 404.
+// port, so that admin listeners can stay on the loopback address.
 func (n *Node) relayStatus(w http.ResponseWriter, r *http.Request) {
 	start, err := strconv.ParseUint(r.PathValue("start"), 16, 64)
 	hasPeers := n.serving.Load() && n.forwards != nil

@@ -14,17 +14,15 @@ import (
 	"cartd/cart/rules"
 	"cartd/gossip"
 	"cartd/gossip/replication"
-	"cartd/internal/base/wire"
 	"cartd/internal/node/tunnel"
 )
 
 // tunnelHost is the Host of a request that opens a tunnel.
 const tunnelHost = "tunnel.cartd"
 
-// Limits of the connection pool to an owner without tunnels. If all connections are busy, a request waits for one. All of
-// them may stay open while idle, because a new connection costs more than a request.
+// Limits of the HTTP connections to one owner. Idle ones stay open, because a new connection costs more than a request.
 const (
-	maxOwnerConns    = 128              // package api lets adds that wait for the shop take half of them
+	maxOwnerConns    = 128
 	ownerIdleTimeout = 30 * time.Second // shorter than the owner's idleTimeout
 )
 
@@ -41,9 +39,12 @@ const (
 // forwarder forwards requests to the owners of their carts, and counts the requests that other nodes forward to this
 // one.
 type forwarder struct {
-	core               *replication.Core
-	transport, streams *http.Transport // the host in a request's URL is the owner's start id
-	tunnels            *tunnel.Client
+	core *replication.Core
+
+	// The host in a request's URL is the owner's start id.
+	transport *http.Transport // opens tunnels, and carries operators' requests
+	streams   *http.Transport
+	tunnels   *tunnel.Client
 
 	steps    *stepGate
 	peers    devPeers
@@ -69,7 +70,7 @@ func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 		IdleConnTimeout:        ownerIdleTimeout,
 		MaxResponseHeaderBytes: 2 * maxHeaderBytes,
 	}}
-	f.peers = devPeers{dev: dev, transport: f.transport, log: log}
+	f.peers = devPeers{dev: dev, log: log}
 	f.tunnels = tunnel.NewClient(f.transport, tunnelHost)
 	f.streams = f.transport.Clone()
 	f.streams.Protocols = new(http.Protocols)
@@ -122,12 +123,9 @@ func peerProtocols() *http.Protocols {
 func (f *forwarder) Forward(id rules.ID, stream bool, try func(api.Owner) (responded bool)) (here bool) {
 	f.steps.wait()
 	return f.core.Forward(id, func(m replication.Member) bool {
-		to := owner{f.tunnels, &f.peers, m.Start, m.MaxWire}
-		switch {
-		case stream:
+		to := owner{transport: f.tunnels, host: f.peers.host(), start: m.Start, wire: m.MaxWire}
+		if stream {
 			to.transport = f.streams
-		case m.MaxWire < wire.Tunnels:
-			to.transport = f.transport
 		}
 		return try(to)
 	})
@@ -145,9 +143,7 @@ func (f *forwarder) MakesCarts() bool {
 // by arriving on a peer connection, and is never forwarded again.
 func (f *forwarder) peerHandler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if f.peers.prepareIncoming(r) != nil {
-			panic(http.ErrAbortHandler) // without a response, the peer tries another owner or serves the request itself
-		}
+		f.peers.warnIfDifferent(r)
 		f.received.Add(1)
 		f.steps.wait()
 		next.ServeHTTP(w, r)
@@ -165,7 +161,7 @@ func (f *forwarder) close(context.Context) error {
 // owner is an [api.Owner]. It sends requests to one owner of a cart.
 type owner struct {
 	transport http.RoundTripper
-	peers     *devPeers
+	host      string // see devHost
 	start     uint64
 	wire      uint64
 }
@@ -175,9 +171,7 @@ func (o owner) Wire() uint64 { return o.wire }
 
 // RoundTrip sends r to the owner.
 func (o owner) RoundTrip(r *http.Request) (*http.Response, error) {
-	if err := o.peers.prepareOutgoing(r, o); err != nil {
-		return nil, err
-	}
+	r.Host = o.host
 	r.URL.Host = strconv.FormatUint(o.start, 16)
 	return o.transport.RoundTrip(r)
 }
