@@ -216,7 +216,7 @@ func (s *refusingShedder) Decide(r overload.Request) overload.Decision {
 
 func TestAgentCallsPassTheGuards(t *testing.T) {
 	var known atomic.Uint64
-	known.Store(wire.Agents)
+	known.Store(wire.Base)
 	m := openTeaShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
 	a := m.agent().create("mug=1")
 	wantUnavailable := func(s *shop, code string) {
@@ -237,7 +237,7 @@ func TestAgentCallsPassTheGuards(t *testing.T) {
 		t.Errorf("got the priorities %v, want %v", shedder.asked, want)
 	}
 	wantUnavailable(m.with(func(o *Options) { o.Durability = o.Durability.WithRegions(2) }), "not_durable")
-	known.Store(wire.Agents - 1)
+	known.Store(unknownWire)
 	wantUnavailable(m.shop, "upgrade_pending")
 	m.handOff(a.ref(), true).wantProblem(http.StatusServiceUnavailable, "upgrade-pending", "")
 }

@@ -56,6 +56,6 @@ func TestAgentQuantitiesCountItems(t *testing.T) {
 	} {
 		a := m.agent().create("mug=1")
 		m.raw("PUT", a.path(), `{"line_items":[`+mugsIn(unit)+`]}`, "Idempotency-Key", "k").wantContains(`"quantity":2`)
-		a.update("mug=2", "Idempotency-Key", "k").want(http.StatusOK) // older nodes leave the unit out of the request's digest
+		a.update("mug=2", "Idempotency-Key", "k").want(http.StatusOK) // the unit is not part of the request's digest
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
-	"cartd/internal/base/wire"
 )
 
 // cacheUsage gives the node a cache of the ledger's counts. After stop, the ledger seems to hang.
@@ -122,8 +121,6 @@ func TestAvailabilityRequests(t *testing.T) {
 	for _, rest := range []string{"currency=USD", "sku=%"} {
 		get("currency=EUR&sku=A&"+rest).wantProblem(400, "malformed-request", "")
 	}
-	s = open(t, func(_ *Options, o *cart.Options) { o.Wire = func() uint64 { return wire.Orders } })
-	get(full).wantProblem(503, "upgrade-pending", "")
 }
 
 // BenchmarkAvailability compares the cached status of a limited product with a guest's read of a five-line cart, and

@@ -105,7 +105,7 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		d.ImageURL = new(p.Text())
 	}
 	if !allowed {
-		// Released versions of cartload look for "not taken from this caller".
+		// cartload looks for "not taken from this caller".
 		p.Invalid("the fields unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
 	}
 }

@@ -187,8 +187,8 @@ func (c *caller) access() cart.Access {
 	return a
 }
 
-// shopperScheme is the authentication scheme of a server that acts for a shopper. It is a scheme because older nodes
-// reject it, whereas they would ignore a header and grant the key's own rights.
+// shopperScheme is the authentication scheme of a server that acts for a shopper. It is a scheme because a
+// separate header could be lost on the way, and the request would then get the key's own rights.
 const shopperScheme = "Shopper"
 
 // actsForShopper reports whether the caller sent a storefront key under the Shopper scheme.

@@ -41,11 +41,10 @@ func (s *Server) listCheckouts(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
-// sellingFilters are the parameters of a checkout list that releases without totals reject.
-var sellingFilters = []string{"order_id", "customer_id", "email", "completed_from", "completed_before", "order"}
-
-var checkoutParameters = slices.Concat(
-	[]string{"cart_id", "state", "payment_state", "payment_reference"}, sellingFilters, []string{"cursor", "limit"})
+var checkoutParameters = []string{
+	"cart_id", "state", "payment_state", "payment_reference", "order_id", "customer_id", "email", "completed_from",
+	"completed_before", "order", "cursor", "limit",
+}
 
 func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	parameters := parseQuery(r, checkoutParameters...)
@@ -61,7 +60,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 		After:            parseCursor(parameters.Get("cursor")),
 		Limit:            parameters.limit(),
 	}
-	if parameters.Get("email") != "" { // earlier releases ignored an empty one
+	if parameters.Get("email") != "" { // an empty filter counts as absent here, as openapi.yaml allows
 		q.Email = parameters.email()
 	}
 	if text := parameters.Get("cart_id"); text != "" {
@@ -96,8 +95,8 @@ func cursorOf(q checkout.Query) string {
 	b := append(binary.BigEndian.AppendUint64(nil, uint64(q.After.Created)), q.After.ID[:]...)
 	covered := slices.Concat(b, q.Cart[:], []byte(q.State))
 	quote := stabletext.Unicode17.Quote // the next page may come from a node of another release
-	usesNewFilters := q.OrderID != "" || q.Customer != "" || q.ByCompletion() || q.NewestFirst
-	if usesNewFilters { // other cursors also work on older nodes
+	hasSaleFilters := q.OrderID != "" || q.Customer != "" || q.ByCompletion() || q.NewestFirst
+	if hasSaleFilters { // the checksum must stay that of 0.11.0, whose nodes may serve the next page
 		covered = fmt.Appendf(covered, "%s%s %v %v %t",
 			quote(q.OrderID), quote(q.Customer), q.CompletedFrom.UTC(), q.CompletedBefore.UTC(), q.NewestFirst)
 	}

@@ -120,7 +120,6 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // the extra byte detects an oversized body
 		if _, err := a.ReadFrom(&a.from); err != nil {
-			// Do not reword this detail: released versions of the JavaScript client match it to retry the request.
 			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early", members: []byte(`,"body_incomplete":true`)})
 			return
 		}

@@ -223,7 +223,7 @@ func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 func TestDurabilityInRegions(t *testing.T) {
 	m := openFullShop(t)
 	c := m.cartScene()
-	old, owner := versioned{&handlerOwner{Handler: m.handler}, 2}, &handlerOwner{Handler: m.handler}
+	owner := &handlerOwner{Handler: m.handler}
 	byDefault := func(f Forwarder) *shop {
 		return m.with(func(o *Options) { o.Durability, o.Forwarder = store.AllRegions, f })
 	}
@@ -235,7 +235,7 @@ func TestDurabilityInRegions(t *testing.T) {
 		{m.shop, "database; regions=1", "database; regions=1"},
 		{byDefault(nil), "", "database; regions=1"},
 		{byDefault(nil), "default", "database"},
-		{byDefault(owners{old, owner}), "", "database; regions=1"},
+		{byDefault(owners{owner}), "", "database; regions=1"},
 	} {
 		headers := c.credentials
 		if test.asked != "" {
@@ -245,8 +245,8 @@ func TestDurabilityInRegions(t *testing.T) {
 			t.Errorf("case %d: got %q, want %q", i, got, test.reached)
 		}
 	}
-	if len(old.seen) != 0 || len(owner.seen) != 1 {
-		t.Errorf("the old owner got %d requests and the new owner %d, want 0 and 1", len(old.seen), len(owner.seen))
+	if len(owner.seen) != 1 {
+		t.Errorf("the owner got %d requests, want 1", len(owner.seen))
 	}
 	for _, asked := range []string{"regions=0", "regions=65", "regions=", "regions=two"} {
 		m.do("PATCH", c.path, `{}`, append(c.credentials, "Cart-Durability", asked)...).wantProblem(400, "malformed-request", "")

@@ -3,7 +3,6 @@ package api
 import (
 	"cartd/api/overload"
 	"cartd/api/ucp"
-	"cartd/cart/rules"
 	"cartd/internal/base/wire"
 )
 
@@ -62,7 +61,6 @@ var endpoints = []endpoint{
 	{
 		method: "POST", pattern: cartsRoute, handle: (*Server).createCart,
 		audience: guests, waitsFor: theCatalog, body: jsonBody, stores: newCart,
-		fields: []newInput{added(rules.WireSelling, "adjustable").within("line_items"), added(wire.Orders, "hold_price").within("line_items")},
 	},
 	{
 		method: "GET", pattern: cartRoute, handle: withParam("cart_id", (*Server).getCart),
@@ -71,20 +69,14 @@ var endpoints = []endpoint{
 	{
 		method: "PATCH", pattern: cartRoute, handle: withParam("cart_id", (*Server).updateCart),
 		audience: cartHolders, body: jsonBody,
-		fields: []newInput{
-			added(rules.WireSelling, "shipping_address", "billing_address", "shipping_option"),
-			added(wire.Orders, "shipping_address", "billing_address").onlyAtOwner(), // older nodes reject or do not normalize some addresses
-		},
 	},
 	{
 		method: "DELETE", pattern: cartRoute, handle: withParam("cart_id", (*Server).eraseCart),
-		audience: holdersOrAdmin, action: eraseCart,
-		body: optionalBody, stores: nothing, ownerSince: ledgerSince,
+		audience: holdersOrAdmin, action: eraseCart, body: optionalBody, stores: nothing,
 	},
 	{
 		method: "POST", pattern: lineItemsRoute, handle: withParam("cart_id", (*Server).addLineItem),
 		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
-		fields: []newInput{added(rules.WireSelling, "adjustable"), added(wire.Orders, "hold_price")},
 	},
 	{
 		method: "DELETE", pattern: lineItemsRoute, handle: withParam("cart_id", (*Server).clearLineItems),
@@ -93,7 +85,6 @@ var endpoints = []endpoint{
 	{
 		method: "PATCH", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).updateLineItem),
 		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
-		fields: []newInput{added(rules.WireSelling, "unit_price", "adjustable"), added(wire.Orders, "hold_price")},
 	},
 	{
 		method: "DELETE", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).removeLineItem),
@@ -110,7 +101,6 @@ var endpoints = []endpoint{
 	{
 		method: "POST", pattern: operationsRoute, handle: withParam("cart_id", (*Server).applyOperations),
 		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
-		fields: []newInput{added(rules.WireSelling, "adjustable").within("operations"), added(wire.Orders, "hold_price").within("operations")},
 	},
 	{
 		method: "GET", pattern: eventsRoute, handle: (*Server).followCart,
@@ -120,138 +110,122 @@ var endpoints = []endpoint{
 		method: "POST", pattern: ticketsRoute, handle: withParam("cart_id", (*Server).createTicket),
 		audience: holdersOrStaff, priority: overload.Read,
 	},
-	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: rules.WireSelling},
+	{method: "POST", pattern: tokensRoute, handle: (*Server).createToken, audience: storefront, since: wire.Base},
 	{
-		method: "POST", pattern: handoffRoute, handle: (*Server).handOffCart, audience: cartHolders, body: jsonBody,
-		priority: overload.Opening, since: wire.Agents,
+		method: "POST", pattern: handoffRoute, handle: (*Server).handOffCart,
+		audience: cartHolders, body: jsonBody, priority: overload.Opening, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart, audience: cartHolders, waitsFor: theShop, body: optionalBody,
-		since: rules.WireSelling, fields: []newInput{added(wire.Orders, "line_item_ids")},
-		ownerSince: wire.Orders, // older nodes ignore the body, and the unit prices of the quote endpoint
+		method: "POST", pattern: quoteRoute, handle: (*Server).quoteCart,
+		audience: cartHolders, waitsFor: theShop, body: optionalBody, since: wire.Base,
 	},
 
 	// Customers.
 	{
 		method: "GET", pattern: myCartRoute, handle: (*Server).getMyCart,
-		audience: customers, ofMyCart: true, since: rules.WireCustomers,
+		audience: customers, ofMyCart: true, since: wire.Base,
 	},
 	{
 		method: "POST", pattern: mergeRoute, handle: (*Server).mergeCart,
-		audience: customers, waitsFor: theCatalog, body: jsonBody, since: rules.WireCustomers,
+		audience: customers, waitsFor: theCatalog, body: jsonBody, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: linkRoute, handle: (*Server).mergeCustomer, audience: storefront,
-		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+		method: "POST", pattern: linkRoute, handle: (*Server).mergeCustomer,
+		audience: storefront, waitsFor: theLedger, body: jsonBody, since: wire.Base,
 	},
 
 	// Checkouts.
 	{
 		method: "POST", pattern: openRoute, handle: withParam("cart_id", (*Server).openCheckout),
-		audience: cartHolders,
-		waitsFor: theLedger | theShop, body: optionalBody, stores: copyOfCart, priority: overload.Opening,
-		since: rules.WireCustomers,
-		fields: []newInput{
-			added(rules.WireSelling, "expected_total", "adjustments", "private_metadata"),
-			added(wire.Orders, "quote_id", "holds", "line_item_ids"),
-		},
+		audience: cartHolders, waitsFor: theLedger | theShop, body: optionalBody, stores: copyOfCart, priority: overload.Opening, since: wire.Base,
 	},
 	{
 		method: "GET", pattern: checkoutRoute, handle: withParam("checkout_id", (*Server).getCheckout),
-		audience: holdersOrStaff, waitsFor: theLedger, since: rules.WireCustomers,
+		audience: holdersOrStaff, waitsFor: theLedger, since: wire.Base,
 	},
 	{
 		method: "POST", pattern: completeRoute, handle: withParam("checkout_id", (*Server).completeCheckout),
-		audience: storefront, waitsFor: theLedger | theShop, body: jsonBody,
-		since: rules.WireCustomers, fields: []newInput{added(rules.WireSelling, "attempt")},
+		audience: storefront, waitsFor: theLedger | theShop, body: jsonBody, since: wire.Base,
 	},
 	{
 		method: "POST", pattern: cancelRoute, handle: withParam("checkout_id", (*Server).cancelCheckout),
-		audience: cartHolders, waitsFor: theLedger, since: rules.WireCustomers,
+		audience: cartHolders, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: payRoute, handle: (*Server).payCheckout, audience: cartHolders,
-		waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Payments,
+		method: "POST", pattern: payRoute, handle: (*Server).payCheckout,
+		audience: cartHolders, waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: settleRoute, handle: (*Server).settleCheckout, audience: cartHolders,
-		waitsFor: theLedger | thePayments, priority: overload.Essential, since: wire.Payments,
+		method: "POST", pattern: settleRoute, handle: (*Server).settleCheckout,
+		audience: cartHolders, waitsFor: theLedger | thePayments, priority: overload.Essential, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment, audience: storefront,
-		waitsFor: theLedger | theShop, since: rules.WireSelling,
+		method: "POST", pattern: paymentsRoute, handle: (*Server).startPayment,
+		audience: storefront, waitsFor: theLedger | theShop, since: wire.Base,
 	},
 	{
-		method: "PATCH", pattern: paymentRoute, handle: (*Server).updatePayment, audience: storefront,
-		waitsFor: theLedger, body: jsonBody, since: rules.WireSelling,
+		method: "PATCH", pattern: paymentRoute, handle: (*Server).updatePayment,
+		audience: storefront, waitsFor: theLedger, body: jsonBody, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: failRoute, handle: (*Server).failPayment, audience: anyKey, action: endPayment,
-		waitsFor: theLedger, since: rules.WireSelling,
+		method: "POST", pattern: failRoute, handle: (*Server).failPayment,
+		audience: anyKey, action: endPayment, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: holdsRoute, handle: (*Server).getHoldUsage, audience: backEnds,
-		waitsFor: theLedger, since: wire.Orders,
+		method: "GET", pattern: holdsRoute, handle: (*Server).getHoldUsage,
+		audience: backEnds, waitsFor: theLedger, since: wire.Base,
 	},
 
 	// Products.
 	{
-		method: "GET", pattern: availabilityRoute, handle: (*Server).getAvailability, audience: everyone,
-		waitsFor: theShop, since: wire.Launch,
+		method: "GET", pattern: availabilityRoute, handle: (*Server).getAvailability,
+		audience: everyone, waitsFor: theShop, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: limitsRoute, handle: (*Server).listSalesLimits, audience: anyKey,
-		waitsFor: theLedger | theShop, since: wire.Launch,
+		method: "GET", pattern: limitsRoute, handle: (*Server).listSalesLimits,
+		audience: anyKey, waitsFor: theLedger | theShop, since: wire.Base,
 	},
 
 	// The back office.
 	{
 		method: "GET", pattern: cartsRoute, handle: (*Server).listCarts,
-		audience: staff,
-		since:    rules.WireCustomers, parameters: []newInput{added(wire.Orders, "email")},
+		audience: staff, since: wire.Base,
 	},
 	{
 		method: "GET", pattern: explanationRoute, handle: withParam("cart_id", (*Server).explainCart),
-		audience: staff, since: rules.WireCustomers,
+		audience: staff, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: obstaclesRoute, handle: (*Server).getObstacles, audience: staff,
-		waitsFor: theLedger | theShop, since: wire.Launch,
+		method: "GET", pattern: obstaclesRoute, handle: (*Server).getObstacles,
+		audience: staff, waitsFor: theLedger | theShop, since: wire.Base,
 	},
 	{
 		method: "GET", pattern: checkoutsRoute, handle: (*Server).listCheckouts,
-		audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
-		parameters: []newInput{
-			added(rules.WireSelling, sellingFilters...),
-			added(wire.Orders, "payment_state"),
-			added(wire.Launch, "payment_reference"),
-		},
+		audience: staff, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		// This route has no wire version of its own. It is never forwarded, and the back office copes with an older node's 404.
-		method: "GET", pattern: tasksRoute, handle: (*Server).listTasks, audience: staff, waitsFor: theLedger, since: rules.WireCustomers,
+		method: "GET", pattern: tasksRoute, handle: (*Server).listTasks,
+		audience: staff, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout, audience: backOffice, action: eraseCheckout,
-		waitsFor: theLedger, body: optionalBody, since: rules.WireSelling,
+		method: "POST", pattern: eraseRoute, handle: (*Server).eraseCheckout,
+		audience: backOffice, action: eraseCheckout, waitsFor: theLedger, body: optionalBody, since: wire.Base,
 	},
 	{
 		method: "GET", pattern: customerRoute, handle: withParam("customer_id", (*Server).exportCustomer),
-		audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: rules.WireCustomers,
+		audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: wire.Base,
 	},
 	{
 		method: "DELETE", pattern: customerRoute, handle: withParam("customer_id", (*Server).eraseCustomer),
-		audience: backOffice, action: eraseCustomer,
-		waitsFor: theLedger, body: optionalBody, stores: nothing, since: rules.WireCustomers,
-		parameters: []newInput{added(rules.WireSelling, eraseOptions)},
+		audience: backOffice, action: eraseCustomer, waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest, audience: backOffice, action: exportGuest,
-		waitsFor: theLedger, since: wire.Orders,
+		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest,
+		audience: backOffice, action: exportGuest, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest, audience: backOffice, action: eraseGuest,
-		waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Orders,
+		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest,
+		audience: backOffice, action: eraseGuest, waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Base,
 	},
 
 	// The node.
@@ -260,7 +234,7 @@ var endpoints = []endpoint{
 }
 
 // agentEndpoints has a row for each route of UCP, which has specifications of its own. Their audience is everyone, and they need
-// [wire.Agents].
+// [wire.Base].
 var agentEndpoints = []endpoint{
 	{method: "GET", pattern: discoveryRoute},
 	{method: "GET", pattern: profileRoute},

@@ -68,7 +68,7 @@ func reportErasure(w http.ResponseWriter, found bool, result privacy.Erasure) {
 	reportOptions(w, result.Options)
 }
 
-// reportOptions sets the count even if it is 0, because its absence shows that a release keeps all options by default.
+// reportOptions sets the count even if it is 0, because its absence identifies a node of 0.11.0, which keeps all options by default.
 func reportOptions(w http.ResponseWriter, options privacy.Options) {
 	w.Header().Set(erasedHeader, strconv.Itoa(options.Erased))
 	if kept := firstIDs(options.Kept, maxKeptIDs); len(kept) > 0 {

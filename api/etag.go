@@ -17,8 +17,7 @@ func variantOf(service *cart.Service, v *rules.View) []string {
 }
 
 // customLimitWarnings returns a cart's warnings as its ETag variant, if this node's limits may produce other warnings
-// than the default limits. Otherwise it returns nil, so that the cart has the same tag in every release. It also
-// returns nil while the cluster includes version 0.1.0, which cannot parse the longer tag.
+// than the default limits. Otherwise it returns nil, so that the cart has the same tag on every node.
 func customLimitWarnings(service *cart.Service, v *rules.View) []string {
 	limits, usual := service.Limits(), rules.DefaultLimits
 	if limits == usual {
@@ -26,7 +25,7 @@ func customLimitWarnings(service *cart.Service, v *rules.View) []string {
 	}
 	differs := func(n, limit, usual int64) bool { return limit != usual && n > min(limit, usual) }
 	own := differs(int64(v.LineCount), int64(limits.Lines), int64(usual.Lines)) || differs(v.MaxQuantity, limits.Quantity, usual.Quantity)
-	if !own || !service.AllKnow(rules.WireRules) {
+	if !own {
 		return nil
 	}
 	return append([]string{}, v.Warnings...) // non-nil even if empty: having no warnings is a variant too

@@ -2,11 +2,7 @@ package api
 
 import (
 	"slices"
-	"sync/atomic"
 	"testing"
-
-	"cartd/cart"
-	"cartd/internal/base/wire"
 )
 
 const walletAddress = `{"shipping_address":{"line1":"Calle Mayor 1\r\nPiso 4","country":"ic"}}`
@@ -22,19 +18,6 @@ func TestAddressAsAWalletSendsIt(t *testing.T) {
 	}
 	c.seen = retry.header.Get("Cart-Context")
 	m.open(c).want(201).wantContains(stored)
-}
-
-func TestAddressesAreNotForwardedToOlderOwners(t *testing.T) {
-	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Wire = func() uint64 { return wire.Orders - 1 } })
-	c := m.cartScene()
-	old := versioned{&handlerOwner{Handler: m.handler}, wire.Orders - 1}
-	entry := m.forwardingTo(old)
-	entry.do("PATCH", c.path, walletAddress, c.credentials...).want(200)
-	entry.do("PATCH", c.path, `{"billing_address":{"country":"de"}}`, c.credentials...).want(200)
-	entry.do("PATCH", c.path, `{"note":"x"}`, c.credentials...).want(200)
-	if len(old.seen) != 1 {
-		t.Errorf("the old owner got %d requests, want only the note", len(old.seen))
-	}
 }
 
 // pricingRequest is a request that gives the product A a price.
@@ -88,23 +71,4 @@ func TestInvalidHoldPrice(t *testing.T) {
 		wantProblem(422, "validation-failed", "/hold_price")
 	m.do("POST", c.path+"/operations", `{"operations":[{"type":"remove","sku":"A","hold_price":true}]}`, m.storefront...).
 		wantProblem(422, "validation-failed", "/operations/0")
-}
-
-func TestHoldPriceWaitsForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(wire.Orders - 1)
-	m, c := openPricedShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	requests := pricingRequests(c, `"unit_price":`+eur(100)+`,"hold_price":true`)
-	for _, q := range requests {
-		m.do(q.method, q.path, q.body, m.storefront...).wantProblem(503, "upgrade-pending", "")
-	}
-
-	known.Store(wire.Orders) // as if the old owner had only just rejoined
-	old := versioned{&handlerOwner{Handler: m.handler}, wire.Orders - 1}
-	for _, q := range requests {
-		m.forwardingTo(old).do(q.method, q.path, q.body, m.storefront...).wantContains(`"unit_price":` + eur(100))
-	}
-	if len(old.seen) != 0 {
-		t.Errorf("the old owner got %d requests", len(old.seen))
-	}
 }

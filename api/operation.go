@@ -22,10 +22,9 @@ type endpoint struct {
 
 	priority overload.Priority // under overload, if it is not the usual one; see priorityFor
 
-	since      uint64     // the wire version that all nodes must support
-	ownerSince uint64     // the wire version that only the handling node must support
-	fields     []newInput // of the body
-	parameters []newInput // of the query
+	// since is the wire version that all nodes must support. It is 0 for the routes of guest carts, which a node serves even
+	// before it knows the others.
+	since uint64
 }
 
 // dependencies is the set of slow systems that a request may wait for, in addition to the carts.
@@ -59,26 +58,6 @@ const (
 	nothing     // not even the body
 )
 
-// newInput names fields or parameters that were added to an endpoint later.
-type newInput struct {
-	since     uint64 // the first wire version that supports them
-	list      string // if not empty, the fields are in the elements of this field
-	names     []string
-	localOnly bool // as in [addition]
-}
-
-func added(since uint64, names ...string) newInput { return newInput{since: since, names: names} }
-
-func (in newInput) within(list string) newInput {
-	in.list = list
-	return in
-}
-
-func (in newInput) onlyAtOwner() newInput {
-	in.localOnly = true
-	return in
-}
-
 // endpointsByPattern is filled by init, because the handlers in [endpoints] refer to it.
 var endpointsByPattern = make(map[string][]endpoint)
 
@@ -87,7 +66,7 @@ func init() {
 		endpointsByPattern[e.pattern] = append(endpointsByPattern[e.pattern], e)
 	}
 	for _, e := range agentEndpoints {
-		e.audience, e.since = everyone, wire.Agents
+		e.audience, e.since = everyone, wire.Base
 		endpointsByPattern[e.pattern] = append(endpointsByPattern[e.pattern], e)
 	}
 }

@@ -9,13 +9,10 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"cartd/api/client"
-	"cartd/cart"
 	"cartd/cart/checkout/payment"
-	"cartd/internal/base/wire"
 )
 
 const testPage = "https://pay.example/cs_1"
@@ -215,16 +212,4 @@ func TestHungPaymentEndpointLeavesPlainRequests(t *testing.T) {
 	<-called
 	node.do("GET", c.path, "", c.credentials...).want(http.StatusOK)
 	node.do("POST", c.path+"/quote", "", c.credentials...).want(http.StatusOK)
-}
-
-func TestPaymentRoutesWaitForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(wire.Payments - 1)
-	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	c := m.priced(m.guestScene())
-	for _, path := range []string{c.payPath(), c.settlePath()} {
-		m.do("POST", path, "", c.credentials...).wantProblem(http.StatusServiceUnavailable, "upgrade-pending", "")
-	}
-	known.Store(wire.Payments)
-	m.do("POST", c.payPath(), "", c.credentials...).want(http.StatusOK)
 }

@@ -97,20 +97,13 @@ func TestMinimalResponses(t *testing.T) {
 	}
 }
 
-// The response is the whole cart if the owner ignores Prefer, as 0.1.0 does, or if an earlier attempt
-// already applied the write.
-func TestOwnersThatReturnWholeCart(t *testing.T) {
+// The response is the whole cart if an earlier attempt already applied the write.
+func TestRepeatedAttemptReturnsWholeCart(t *testing.T) {
 	s := open(t, dev, longTimeout)
 	owner := &handlerOwner{Handler: s.handler}
-	old := roundTrip(func(r *http.Request) (*http.Response, error) {
-		r.Header.Del("Prefer")
-		return owner.RoundTrip(r)
-	})
-	for _, tried := range []owners{{old}, {dropResponse(owner), owner}} {
-		k := newCachingClient(open(t, longTimeout).forwardingTo(tried...), s.create(threeLines).path)
-		if got := k.apply(k.request("POST", k.path+lineItemsPath, `{"sku":"D"}`).wantUnits(4)); got != "whole" || len(k.cart.LineItems) != 4 {
-			t.Errorf("%s: %+v", got, k.cart)
-		}
+	k := newCachingClient(open(t, longTimeout).forwardingTo(dropResponse(owner), owner), s.create(threeLines).path)
+	if got := k.apply(k.request("POST", k.path+lineItemsPath, `{"sku":"D"}`).wantUnits(4)); got != "whole" || len(k.cart.LineItems) != 4 {
+		t.Errorf("%s: %+v", got, k.cart)
 	}
 }
 

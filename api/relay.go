@@ -69,7 +69,7 @@ func (s *Server) forward(kind responseKind) middleware {
 			longLived := stream || s.shopWait(r) > 0
 			var y *relay
 			here := s.forwarder.Forward(id, longLived, func(owner Owner) bool {
-				if !s.ownerSupports(owner, r) {
+				if !ownerSupports(owner, r) {
 					return false
 				}
 				if y == nil {

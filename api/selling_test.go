@@ -7,12 +7,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"cartd/api/client"
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -176,64 +174,6 @@ func TestCheckoutFilters(t *testing.T) {
 		}
 	}
 	m.do("GET", checkoutsRoute+"?order_id=%00", "", m.admin...).wantProblem(422, "validation-failed", "/order_id")
-}
-
-func TestSellingWaitsForAllNodes(t *testing.T) {
-	var known atomic.Uint64
-	known.Store(rules.WireSelling - 1)
-	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	c := m.guestScene()
-	old := versioned{&handlerOwner{Handler: m.handler}, rules.WireSelling - 1}
-	entry := m.with(func(o *Options) { o.Forwarder = nonCreating{owners{old}} }) // forwards every write that it can
-	key := append(m.spare, "Cart-Context", c.seen)
-	line, sale, priced := c.path+"/line-items/"+c.LineItems[0].ID, checkoutsRoute+"/"+c.checkout, `"sku":"A","unit_price":`+eur(1)
-	features := [][3]string{
-		{"POST", c.path + "/quote"},
-		{"POST", c.path + "/tokens"},
-		{"POST", sale + "/payments"},
-		{"PATCH", sale + "/payments/1", `{"reference":"a"}`},
-		{"POST", sale + "/payments/1/fail"},
-		{"POST", sale + "/complete", `{"attempt":1}`},
-		{"POST", c.path + "/checkout", `{"expected_total":` + eur(1) + `}`},
-		{"POST", c.path + "/checkout", `{"adjustments":[]}`},
-		{"POST", c.path + "/checkout", `{"private_metadata":{}}`},
-		{"PATCH", c.path, `{"shipping_address":null}`},
-		{"PATCH", c.path, "\ufeff" + `{"billing\u005Faddress":{"country":"DE"}}`},
-		{"PATCH", c.path, `{"shipping_option":"a"}`},
-		{"PATCH", line, `{"unit_price":` + eur(1) + `}`},
-		{"POST", c.path + lineItemsPath, `{` + priced + `,"\u0061djustable":false}`},
-		{"POST", c.path + "/operations", `{"operations":[{"type":"add",` + priced + `,"adjustable":true}]}`},
-		{"POST", cartsRoute, `{"currency":"EUR","line_items":[{"sku":"B"},{` + priced + `,"adjustable":true}]}`},
-	}
-	for _, filter := range sellingFilters {
-		features = append(features, [3]string{"GET", checkoutsRoute + "?" + filter + "="})
-	}
-	for _, q := range features {
-		entry.do(q[0], q[1], q[2], key...).wantProblem(503, "upgrade-pending", "")
-	}
-	for _, path := range []string{c.path, c.path + "/events"} {
-		entry.do("GET", path, "", m.forShopper(c.credentials...)...).wantProblem(503, "upgrade-pending", "")
-	}
-
-	// Plain checkouts work, but not on the old owner.
-	entry.openWith(c, "{}", c.credentials...).want(200)
-	entry.do("POST", sale+"/cancel", "", c.credentials...).want(200)
-	entry.do("GET", checkoutsRoute, "", key...).want(200)
-	known.Store(rules.WireSelling) // as if the old owner had only just rejoined
-	for _, q := range features {
-		entry.do(q[0], q[1], q[2], key...).wantOmits("upgrade-pending")
-	}
-	entry.do("GET", c.path, "", m.forShopper(c.credentials...)...).want(200)
-	if len(old.seen) != 0 {
-		t.Fatalf("the old owner got %s %s", old.seen[0].Method, old.seen[0].URL)
-	}
-
-	known.Store(rules.WireSelling - 1)
-	entry.do("PATCH", c.path, `{"note":"shipping_option","metadata":{"shipping_address":"x"}}`, key...).want(200)
-	entry.do("POST", c.path+lineItemsPath, `{"sku":"adjustable","options":{"adjustable":"yes"}}`, key...).want(200)
-	if len(old.seen) != 2 {
-		t.Errorf("the old owner got %d of 2 plain requests", len(old.seen))
-	}
 }
 
 func TestPlainAddIsNotParsedForNewFields(t *testing.T) {

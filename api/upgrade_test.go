@@ -6,11 +6,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"cartd/cart"
-	"cartd/cart/rules"
+	"cartd/internal/base/wire"
 )
+
+// unknownWire is the version of a cluster whose other nodes or regions have not been heard from.
+const unknownWire = 1
 
 // versioned is an owner that reports a wire version.
 type versioned struct {
@@ -20,83 +22,70 @@ type versioned struct {
 
 func (v versioned) Wire() uint64 { return v.wire }
 
-// The test declares an existing route and field to be features of a future wire version. Requests that use them must
-// wait for all nodes, and must skip older owners.
-func TestNewFeaturesWaitForAllNodes(t *testing.T) {
-	const next = 99
-	before := additions
-	t.Cleanup(func() { additions = before })
-	additions = append(slices.Clip(before),
-		addition{wire: next, asks: func(r *http.Request) bool { return r.Pattern == cartRoute+"/discount-codes/{code}" }},
-		addition{wire: next, asks: func(r *http.Request) bool {
-			body, err := readBody(r)
-			return err == nil && strings.Contains(string(body), `"note"`)
-		}},
-	)
+// The test declares an existing route to be a feature of a future wire version. Its requests must wait for all nodes, and must
+// skip older owners.
+func TestNewRouteWaitsForAllNodes(t *testing.T) {
+	const next = wire.Base + 1
+	row := endpointOf(&http.Request{Method: "PUT", Pattern: codeRoute})
+	before := row.since
+	t.Cleanup(func() { row.since = before })
+	row.since = next
+
 	var known atomic.Uint64
+	known.Store(wire.Base)
 	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	old, upgraded := versioned{&handlerOwner{Handler: s.handler}, next - 1}, versioned{&handlerOwner{Handler: s.handler}, next}
+	old, upgraded := versioned{&handlerOwner{Handler: s.handler}, wire.Base}, versioned{&handlerOwner{Handler: s.handler}, next}
 	entry, c := forwardThrough(s, old, upgraded), s.create(`{"currency":"EUR"}`)
-	for i, q := range [][3]string{{"PUT", "/discount-codes/X", ""}, {"PATCH", "", `{"note":"x"}`}} {
-		known.Store(next - 1)
-		a := entry.do(q[0], c.path+q[1], q[2])
-		a.wantProblem(http.StatusServiceUnavailable, "upgrade-pending", "")
-		if a.header.Get("Retry-After") == "" {
-			t.Error("no Retry-After")
-		}
-		entry.do("PATCH", c.path, `{"email":"a@shop.example"}`).want(http.StatusOK)
 
-		known.Store(next) // as if the old owner had only just rejoined
-		entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK)
-		if len(old.seen) != i+1 || len(upgraded.seen) != i+1 {
-			t.Errorf("%v: the old owner got %d requests, the new one %d", q, len(old.seen), len(upgraded.seen))
-		}
+	entry.do("PUT", c.path+"/discount-codes/X", "").wantProblem(http.StatusServiceUnavailable, "upgrade-pending", "")
+	entry.do("PATCH", c.path, `{"email":"a@shop.example"}`).want(http.StatusOK)
+
+	known.Store(next) // as if the old owner had only just rejoined
+	entry.do("PUT", c.path+"/discount-codes/X", "").want(http.StatusOK)
+	if len(old.seen) != 1 || len(upgraded.seen) != 1 {
+		t.Errorf("the old owner got %d requests and the new one %d, want one each", len(old.seen), len(upgraded.seen))
 	}
 }
 
-func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
-	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = rules.Limits{Lines: 100, Quantity: 1_000_000} })
+func TestNothingIsForwardedToARefusedNode(t *testing.T) {
+	s := open(t, dev)
+	refused := versioned{&handlerOwner{Handler: s.handler}, wire.Base - 1}
 	c := s.create(`{"currency":"EUR"}`)
-	for q, passedOn := range map[[3]string]int{
-		{"POST", "/line-items", `{"sku":"Ä","title":" a ","unit_price":{"amount":20000,"currency":"EUR"}}`}: 1,
-		{"PATCH", "", `{"note":null,"email":"a@x.test","metadata":{"sku":""}}`}:                             1,
-		{"PUT", "/discount-codes/X", ""}: 1,
 
-		{"PUT", "/discount-codes/X%20", ""}:                                                           0,
-		{"PATCH", "", `{"email":""}`}:                                                                 0,
-		{"PATCH", "", `{"note":"a\r\nb"}`}:                                                            0,
-		{"POST", "/line-items", `{"sku":"A "}`}:                                                       0,
-		{"POST", "/line-items", `{"sku":"A","title":null}`}:                                           0,
-		{"POST", "/line-items", `{"sku":"A","title":"\u200f"}`}:                                       0,
-		{"POST", "/line-items", `{"sku":"B","quantity":1000000}`}:                                     0,
-		{"POST", "/line-items", `{"sku":"A","options":{"a":"` + strings.Repeat("x", 129) + `"}}`}:     0,
-		{"POST", "/operations", `{"operations":[{"type":"set","sku":"A","quantity":0,"title":"a"}]}`}: 0,
-	} {
-		old := versioned{&handlerOwner{Handler: s.handler}, 1}
-		entry := *s
-		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners{old}, Timeout: time.Minute})
-		entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK)
-		if len(old.seen) != passedOn {
-			t.Errorf("%q: unexpectedly forwarded to the old owner %d times", q, len(old.seen))
-		}
+	forwardThrough(s, refused).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK)
+	if len(refused.seen) != 0 {
+		t.Errorf("the refused node got %d requests", len(refused.seen))
 	}
 }
 
-func TestCustomersAndCheckoutsWaitForAllNodes(t *testing.T) {
+// A region that has not heard from the others lacks their data. It would report an erasure as complete, or a list as empty.
+func TestOnlyGuestCartsAreServedUntilTheClusterIsKnown(t *testing.T) {
+	ofGuestCarts := []string{
+		"POST " + cartsRoute, "GET " + cartRoute, "PATCH " + cartRoute, "DELETE " + cartRoute,
+		"POST " + lineItemsRoute, "DELETE " + lineItemsRoute, "PATCH " + lineItemRoute, "DELETE " + lineItemRoute,
+		"PUT " + codeRoute, "DELETE " + codeRoute, "POST " + operationsRoute, "GET " + eventsRoute, "POST " + ticketsRoute,
+	}
 	var known atomic.Uint64
-	known.Store(rules.WireCustomers)
+	known.Store(wire.Base)
 	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
 	c := m.guestScene()
-	known.Store(rules.WireCustomers - 1)
-	for route, operation := range routes() {
-		if slices.Contains([]string{"customers", "checkouts"}, operation.Tags[0]) || route == "GET "+cartsRoute || route == "GET "+explanationRoute {
+	known.Store(unknownWire)
+
+	for route := range routes() {
+		switch {
+		case !strings.Contains(route, "/v1/"):
+		case slices.Contains(ofGuestCarts, route):
+			guest := m.cartScene()
+			if a := m.send(guest.request(route, guest.credentials...)); a.status >= 300 {
+				t.Errorf("%s: got %d %s", route, a.status, a.body)
+			}
+		default:
 			m.send(c.request(route, m.credentialsFor(route, c)...)).wantProblem(503, "upgrade-pending", "")
 		}
 	}
-	// An old owner would ignore Cart-Customer and give the API key access to any cart.
-	for _, headers := range [][]string{as("ada"), m.onBehalfOf("ada"), {"Cart-Durability", "regions=2"}} {
-		m.do("PATCH", c.path, `{"note":"x"}`, append(headers, c.credentials...)...).wantProblem(503, "upgrade-pending", "")
+
+	for _, headers := range [][]string{as("ada"), m.onBehalfOf("ada"), m.forShopper(), {"Cart-Durability", "regions=all"}} {
+		m.do("PATCH", c.path, `{"note":"x"}`, slices.Concat(headers, c.credentials)...).wantProblem(503, "upgrade-pending", "")
 	}
 	m.do("PATCH", c.path, `{"note":"x"}`, m.storefront...).want(200)
-	m.create(`{"currency":"EUR"}`)
 }

@@ -6,17 +6,15 @@ import (
 	"testing"
 
 	"cartd/cart/store"
-	"cartd/internal/base/wire"
 )
 
 func TestZonesInResponses(t *testing.T) {
 	s := open(t, dev, shareStore)
 	path := s.create(`{"currency":"EUR"}`).path + "/line-items"
-	old := versioned{&handlerOwner{Handler: s.handler}, wire.Zones - 1}
-	current := versioned{&handlerOwner{Handler: s.handler}, wire.Zones}
+	owner := &handlerOwner{Handler: s.handler}
 	dead := roundTrip(func(*http.Request) (*http.Response, error) { return nil, errors.New("connection refused") })
 
-	for name, targets := range map[string][]http.RoundTripper{"owner": nil, "forwarded": {old, current}, "taken over": {old, dead}} {
+	for name, targets := range map[string][]http.RoundTripper{"owner": nil, "forwarded": {owner}, "taken over": {dead}} {
 		entry := *s
 		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners(targets), Durability: store.Default.InTwoZones()})
 		for requested, want := range map[string]string{
@@ -34,8 +32,8 @@ func TestZonesInResponses(t *testing.T) {
 			}
 		}
 	}
-	forwardThrough(s, old, current).do("POST", path, `{"sku":"A"}`, "Cart-Durability", "zones=2").want(http.StatusOK)
-	if len(old.seen) != 0 || len(current.seen) != 4 {
-		t.Errorf("the old owner got %d requests and the current one %d, want 0 and 4", len(old.seen), len(current.seen))
+	forwardThrough(s, owner).do("POST", path, `{"sku":"A"}`, "Cart-Durability", "zones=2").want(http.StatusOK)
+	if len(owner.seen) != 4 {
+		t.Errorf("the owner got %d requests, want 4", len(owner.seen))
 	}
 }

@@ -209,8 +209,7 @@ func (d *Decoder) Fields(names []string, member func(name string)) bool {
 	})
 }
 
-// Unknown stops parsing because of a field that is not among the known ones. Released clients match the start of the
-// message, so the hint must follow it.
+// Unknown stops parsing because of a field that is not among the known ones.
 func (d *Decoder) Unknown(name string, known ...string) {
 	name = Truncate(name)
 	d.malformed("unknown field %q%s", name, fieldHint(name, known))

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/testutil/overlay"
 )
@@ -32,7 +33,7 @@ var futureEdits = []struct{ file, after, add string }{
 			e.event.Write(d, "` + FutureRegister + `", "` + FutureValue + `", false)
 			return d, nil
 		}`},
-	{"api/endpoints.go", "import (\n", importOf[replication.Member]() + importOf[http.Request]()},
+	{"api/endpoints.go", "import (\n", importOf[replication.Member]() + importOf[http.Request]() + importOf[rules.Step]()},
 	{"api/endpoints.go", "var endpoints = []endpoint{\n", `{
 		method: "PUT", pattern: cartRoute + "` + FutureRoute + `", audience: cartHolders, since: replication.MaxWire,
 		handle: func(s *Server, w http.ResponseWriter, r *http.Request) { s.change(w, r, cartIDOf(r), rules.Step{Command: rules.Wrap{}}) },
