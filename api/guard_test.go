@@ -252,16 +252,11 @@ func TestCrossOrigin(t *testing.T) {
 		}
 		for _, name := range []string{
 			"Cart-Context", "Etag", "Location", "Ratelimit", "Ratelimit-Policy", "Retry-After", "X-Request-Id", "Cart-Durability", "Idempotent-Replayed",
+			"Preference-Applied",
 		} {
 			if !strings.Contains(h.Get("Access-Control-Expose-Headers"), name) {
 				t.Errorf("%s is not exposed: %v", name, h)
 			}
-		}
-	}
-	for _, prefer := range [][]string{nil, {"Prefer", "return=minimal"}} {
-		h := s.do("GET", c.path, "", append(prefer, "Origin", shop)...).header
-		if strings.Contains(h.Get("Access-Control-Expose-Headers"), "Preference-Applied") != (prefer != nil) {
-			t.Errorf("with %q: %v", prefer, h)
 		}
 	}
 	owner.do("OPTIONS", c.path, "").wantProblem(http.StatusMethodNotAllowed, "method-not-allowed", "")

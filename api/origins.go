@@ -13,30 +13,17 @@ var crossOriginMethods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE
 
 // crossOrigin returns CORS middleware that handles preflight requests and exposes the API's response headers to the
 // given origins.
-func crossOrigin(origins []string) func(http.Handler) http.Handler {
-	exposing := func(more ...string) func(http.Handler) http.Handler {
-		return cors.Handler(cors.Options{
-			AllowedOrigins: origins,
-			AllowedMethods: crossOriginMethods,
-			AllowedHeaders: []string{"*"}, // monitoring tools add headers, and one disallowed header blocks the whole request
-			ExposedHeaders: append([]string{
-				"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
-				"Retry-After", "X-Request-Id",
-			}, more...),
-			MaxAge: 2 * 60 * 60, // seconds; the maximum that Chromium honors
-		})
-	}
-	// Preference-Applied is exposed only for requests with Prefer, so other responses keep 0.1.0's headers.
-	return func(next http.Handler) http.Handler {
-		plain, preferring := exposing()(next), exposing("Preference-Applied")(next)
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header["Prefer"] != nil {
-				preferring.ServeHTTP(w, r)
-				return
-			}
-			plain.ServeHTTP(w, r)
-		})
-	}
+func crossOrigin(origins []string) middleware {
+	return cors.Handler(cors.Options{
+		AllowedOrigins: origins,
+		AllowedMethods: crossOriginMethods,
+		AllowedHeaders: []string{"*"}, // monitoring tools add headers, and one disallowed header blocks the whole request
+		ExposedHeaders: []string{
+			"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
+			"Retry-After", "X-Request-Id", "Preference-Applied",
+		},
+		MaxAge: 2 * 60 * 60, // seconds; the maximum that Chromium honors
+	})
 }
 
 // logRefusedOrigins is middleware that logs the origin of a refused preflight request, at most once a minute. Other requests
