@@ -22,7 +22,7 @@ const guestCartAccess = `
 route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin support bad
 GET    /v1/carts/{cart_id}                             404    200   404         404    404          404      404   200        404          404       200   200     401
 PATCH  /v1/carts/{cart_id}                             404    200   404         404    404          404      404   200        404          404       403   403     401
-DELETE /v1/carts/{cart_id}                             404    204   404         404    404          404      404   204        404          404       204   403     401
+DELETE /v1/carts/{cart_id}                             404    204   404         400    400          404      404   204        404          404       204   403     401
 POST   /v1/carts/{cart_id}/line-items                  404    200   404         404    404          404      404   200        404          404       403   403     401
 DELETE /v1/carts/{cart_id}/line-items                  404    200   404         404    404          404      404   200        404          404       403   403     401
 PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404         404    404          404      404   200        404          404       403   403     401
@@ -67,7 +67,7 @@ const customerCartAccess = `
 route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin support bad
 GET    /v1/carts/{cart_id}                             404    404   404         404    404          200      404   200        200          404       200   200     401
 PATCH  /v1/carts/{cart_id}                             404    404   404         404    404          200      404   200        200          404       403   403     401
-DELETE /v1/carts/{cart_id}                             404    404   404         404    404          204      404   204        204          404       204   403     401
+DELETE /v1/carts/{cart_id}                             404    404   404         400    400          204      404   204        204          404       204   403     401
 POST   /v1/carts/{cart_id}/line-items                  404    404   404         404    404          200      404   200        200          404       403   403     401
 DELETE /v1/carts/{cart_id}/line-items                  404    404   404         404    404          200      404   200        200          404       403   403     401
 PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404         404    404          200      404   200        200          404       403   403     401
