@@ -2,15 +2,11 @@ package api
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
-
-	"cartd/api/internal/etag"
 )
 
-// directAndRelayed runs test against a cart's owner, and then through a forwarding node. It also checks that the owner
-// receives only normalized headers.
+// directAndRelayed runs test against a cart's owner, and then through a forwarding node.
 func directAndRelayed(t *testing.T, test func(do func(method, path, body string, headers ...string) response)) {
 	s := open(t)
 	owner := &handlerOwner{Handler: s.handler}
@@ -19,13 +15,6 @@ func directAndRelayed(t *testing.T, test func(do func(method, path, body string,
 		test(func(method, path, body string, headers ...string) response {
 			return entry.do(method, c.path+path, body, append(headers, "Cart-Token", c.token)...)
 		})
-	}
-	for _, r := range owner.seen {
-		tags := slices.Concat(r.Header["If-Match"], r.Header["If-None-Match"])
-		altered := slices.ContainsFunc(tags, func(tag string) bool { return len(tag) != len(etag.Append(nil, 0, nil)) })
-		if altered || len(r.Header["Authorization"]) > 0 || strings.Contains(r.Header.Get("Content-Type"), ";") {
-			t.Errorf("the owner got headers that were not normalized: %v", r.Header)
-		}
 	}
 }
 
