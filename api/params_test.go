@@ -2,8 +2,8 @@ package api
 
 import (
 	"net/http/httptest"
-	"strings"
 	"slices"
+	"strings"
 	"testing"
 )
 
