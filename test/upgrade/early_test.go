@@ -143,7 +143,7 @@ func TestUpgradeWholeCart(t *testing.T) {
 	s.node().Quote(c) // prices the line if the add did not wait for the catalog
 	responses := func() (all []map[string]any) {
 		patched := s.succeed("PATCH", c.Path(), addressed, append([]string{"Idempotency-Key", "address"}, c.As...)...)
-		quoted := s.succeed("POST", c.Path()+"/quote", `{"own":"field"}`, c.As...)
+		quoted := s.succeed("POST", c.Path()+"/quote", "{}", c.As...)
 		opened := s.succeed("POST", c.Path()+"/checkout", "", slices.Concat(contextOf(quoted), s.BackEnd)...)
 		for _, a := range []harness.Response{patched, quoted, opened} {
 			body := harness.Decode[map[string]any](t, a)
