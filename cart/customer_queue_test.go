@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/wire"
 )
 
 // queueStore is a fakeStore that counts the reads of its queues and lists. Its put method adds no entries, like an
@@ -90,7 +91,7 @@ func TestStartDoesNotReviewSettledCarts(t *testing.T) {
 			if time.Since(began) < 3*time.Second {
 				return 1
 			}
-			return rules.WireSelling
+			return wire.Base
 		}})
 		synctest.Sleep(5 * time.Minute)
 		if loads.Load() > 0 || db.lists.Load() > 0 || db.polls.Load() > 11 {

@@ -112,12 +112,12 @@ func TestCartWithoutCheckpoints(t *testing.T) {
 	for replicas, shown := range map[int]bool{200: true, 1500: false} {
 		old := aged(fresh(t), replicas, 0)
 		c := clientOf(t, shop{}, old)
-		if header := c.header(old); (header != "") != shown || len(header) > 3<<10 || NamesCheckpoints(header) {
+		if header := c.header(old); (header != "") != shown || len(header) > 3<<10 || hasFormat(header, byCheckpoint) {
 			t.Errorf("unexpected context after %d replicas: %q", replicas, header)
 		}
 		held := c.contextOf(old)
 		header := c.header(c.do(addN("A", 10)).State)
-		if len(header) > 100 || !NamesCheckpoints(header) {
+		if len(header) > 100 || !hasFormat(header, byCheckpoint) {
 			t.Errorf("got context %q after a write, want a short one with checkpoints", header)
 		}
 		c.do(addN("A", 100))

@@ -170,10 +170,6 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 // SaleKeys returns the sorted keys that a sale of the whole cart would claim.
 func SaleKeys(s *State) []SaleKey { return claimOf(s).Keys }
 
-// WireSelling is the first wire version whose nodes support quotes, totals, addresses, adjustable prices, extra tokens
-// and payment attempts.
-const WireSelling = 4
-
 // splitSold partitions the entries of line l into the sold ones, whose dots are in claimed, and the remaining ones,
 // which the offer had not seen. It omits retries that do not count.
 func splitSold(s *State, l *crdt.Line, claimed crdt.Dots) (sold, remaining crdt.Counter) {

@@ -32,9 +32,6 @@ const (
 	dated        = 3 // a customer cart's day of expiry, followed by a summary
 )
 
-// WireCheckpoints is the first wire version whose nodes can parse contexts that name checkpoints.
-const WireCheckpoints = 2
-
 // Size limits for the text form of a context, in bytes.
 const (
 	// DefaultContextSize is the size that checkpoints keep a context within.
@@ -86,18 +83,6 @@ func (v *View) appendContext(b []byte, m summary, expires uint32, maxBytes int) 
 		return b
 	}
 	return base64.RawURLEncoding.AppendEncode(b, raw)
-}
-
-// NamesCheckpoints reports whether the text of a context uses the checkpoint format, which nodes older than
-// [WireCheckpoints] reject.
-func NamesCheckpoints(text string) bool { return hasFormat(text, byCheckpoint) }
-
-// IsDated reports whether the text of a context has a date, which nodes older than [WireSelling] reject.
-func IsDated(text string) bool { return hasFormat(text, dated) }
-
-func hasFormat(text string, format byte) bool {
-	head, _ := strictBase64.DecodeString(text[:min(len(text), 4)]) // malformed text is in no format
-	return len(head) > 0 && head[0] == format
 }
 
 // bindingChecksum returns a checksum of a context's bytes and its cart id. It detects client mistakes. It need not

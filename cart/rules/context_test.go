@@ -48,6 +48,12 @@ func encodeContext(cart ID, content []byte) string {
 	return base64.RawURLEncoding.EncodeToString(binary.LittleEndian.AppendUint32(raw, bindingChecksum(cart, raw)))
 }
 
+// hasFormat reports whether the text of a context starts with the given format byte.
+func hasFormat(text string, format byte) bool {
+	head, _ := strictBase64.DecodeString(text[:min(len(text), 4)]) // malformed text is in no format
+	return len(head) > 0 && head[0] == format
+}
+
 func TestMalformedContexts(t *testing.T) {
 	c := create(t, shop{}, addN("A", 1))
 	var v View
@@ -134,9 +140,9 @@ func FuzzParseContext(f *testing.F) {
 			}
 			var raw []byte
 			switch {
-			case IsDated(text):
+			case hasFormat(text, dated):
 				raw = x.append(binary.LittleEndian.AppendUint32([]byte{dated}, x.expires))
-			case NamesCheckpoints(text):
+			case hasFormat(text, byCheckpoint):
 				raw = x.append([]byte{byCheckpoint})
 			default:
 				raw = appendVV([]byte{wholeVector}, x.vv)

@@ -10,9 +10,6 @@ import (
 	"cartd/crdt"
 )
 
-// WireCustomers is the first wire version whose nodes support customer carts, login merges and checkouts.
-const WireCustomers = 3
-
 // MaxCustomer is the maximum length of a customer id, in bytes.
 const MaxCustomer = 255
 
@@ -70,7 +67,7 @@ func (k *CustomerKey) Currency(id ID, customer string, number int) (string, bool
 }
 
 // MarkerID returns the id of an erasure marker: a tombstone that stands for the customer's carts with that number, in
-// all currencies. Only nodes that support [WireSelling] look for it.
+// all currencies.
 func (k *CustomerKey) MarkerID(customer string, number int) ID {
 	return k.CartID(customer, "*", number)
 }

@@ -10,8 +10,8 @@ import (
 // ErasePart returns the delta that removes the registers, entries and discount codes of part from s. part is a selection from
 // s, or from an earlier state of it. Later writes survive.
 //
-// A line of part that is left without entries is dropped, because its key has its options. That needs nodes that support
-// [WireSelling]. The time of the last write advances by less than a millisecond, so the delta causes no reminder.
+// A line of part that is left without entries is dropped, because its key has its options. The time of the last write advances
+// by less than a millisecond, so the delta causes no reminder.
 func (by Editor) ErasePart(s, part *State) *crdt.Delta {
 	event := by.event(s, s.Lifetime.Updated+2) // after the retractions, which are dated one tick after a write
 	d := event.Cancel(s, liveAmong(s, part))

@@ -154,7 +154,7 @@ func TestOfferUnderCheckpoints(t *testing.T) {
 	grow("A")
 	text := c.header(c.state)
 	seen, err := ParseContext(c.id, text)
-	if err != nil || !NamesCheckpoints(text) {
+	if err != nil || !hasFormat(text, byCheckpoint) {
 		t.Fatalf("%q: %v", text, err)
 	}
 	grow("B")

@@ -35,11 +35,6 @@ func DrawKey() string { return generatedKeyPrefix + rand.Text() }
 // them from keys chosen by clients.
 func KeyDrawn(key string) bool { return strings.HasPrefix(key, generatedKeyPrefix) }
 
-// WireRules is the first wire version whose nodes accept text as people type it and have a separate, larger quota for
-// the operation ids of a request's individual commands. Older nodes would reject every new idempotency key for a cart
-// that uses the larger quota.
-const WireRules = 2
-
 // recordKind classifies the record that a cart keeps of an executed operation. Each kind has its own quota, except that
 // kindTwin shares the quota of kindStep.
 //
