@@ -21,6 +21,10 @@ func (n *node) serve(ctx context.Context, q *request, a *response) {
 	}
 	forwarded := q.hops > 0
 	here := forwarded || n.core.Forward(q.subject.id, func(owner replication.Member) (answered bool) {
+		if forwarded {
+			w.fail("forward", "%s forwarded a request a second time: cart %s, session %s, to %s", n.name(), q.subject.label, q.session, owner.Name)
+			return true
+		}
 		return n.forward(ctx, owner, q, a)
 	})
 	if !here || n.dead || w.failed() {
