@@ -163,8 +163,11 @@ func TestInvalidHoldsOpenNothing(t *testing.T) {
 // unmigratedLedger is a ledger that has no tables for holds yet.
 type unmigratedLedger struct{ checkout.Ledger }
 
-func (unmigratedLedger) CheckHolds(context.Context, []hold.Hold, []rules.ID) error {
-	return hold.ErrNoTables
+func (l unmigratedLedger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
+	if len(o.Holds) > 0 {
+		return checkout.Inserted{}, hold.ErrNoTables
+	}
+	return l.Ledger.Insert(ctx, o)
 }
 
 func TestLedgerWithoutHoldsSellsNoLimitedProduct(t *testing.T) {

@@ -145,6 +145,9 @@ func (l ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findin
 func (l ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	return transact(ctx, l, "Insert", func() (in checkout.Inserted, _ error) {
 		now := o.Row.CreatedAt
+		if err := l.shortage(o.Holds, o.Carts); err != nil {
+			return in, err
+		}
 		if l.isDeleted(o.Row.Cart) || l.isErased(o.Marker) {
 			return in, checkout.ErrErased
 		}

@@ -49,15 +49,20 @@ func (e *shortageError) Error() string { return e.Unwrap().Error() }
 
 func (e *shortageError) Unwrap() error { return errHoldUnavailable }
 
-// checkHolds returns a [ConflictError] if a payment for d could not start now. It takes nothing. The pending attempts of the
+// checkHolds returns an error if a payment with the holds could not start now. It takes nothing. The pending attempts of the
 // given carts do not count, because the shopper can cancel those.
-func (s *Service) checkHolds(ctx context.Context, d *draft, carts []rules.ID) error {
-	if len(d.Holds) == 0 {
+func (s *Service) checkHolds(ctx context.Context, holds []hold.Hold, carts []rules.ID) error {
+	if len(holds) == 0 {
 		return nil
 	}
-	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.CheckHolds(ctx, d.Holds, carts) })
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.CheckHolds(ctx, holds, carts) })
+}
+
+// explainShortage turns the ledger's refusal of holds into a [ConflictError] for the cart that was read as state. It returns any
+// other error as it is.
+func explainShortage(err error, state *rules.State) error {
 	if refusal, ok := errors.AsType[*hold.UnavailableError](err); ok {
-		return &ConflictError{Err: &shortageError{refusal.Shortages}, Cart: d.state}
+		return &ConflictError{Err: &shortageError{refusal.Shortages}, Cart: state}
 	}
 	return err
 }

@@ -42,6 +42,8 @@ type Sales interface {
 	//
 	// The current time is o.Row.CreatedAt; an overdue checkout with the same digest is expired first. Insert returns
 	// ErrErased for a cart that was passed to [Erasures.Erase].
+	//
+	// If o.Holds do not pass [Holds.CheckHolds], Insert returns that error, and neither writes nor locks a row.
 	Insert(ctx context.Context, o Opening) (Inserted, error)
 
 	// Get returns the checkout with the given id, or ErrNotFound.
@@ -115,6 +117,10 @@ type Opening struct {
 	Key    Hash // hash of the idempotency key, or zero
 	// Marker is the erasure marker of a customer's cart, or zero. If it was passed to Erase, the cart counts as erased.
 	Marker rules.ID
+
+	// Holds must fit, without counting the pending attempts of Carts. The opening does not take them.
+	Holds []hold.Hold
+	Carts []rules.ID
 }
 
 // Inserted is the result of an [Opening].

@@ -51,14 +51,13 @@ func (s *Service) LatestPayment(ctx context.Context, id rules.ID) (*Payment, err
 // Shortages returns the messages with which [Service.Open] would reject the cart id because holds do not fit. q is the result
 // of [quote.Service.Preview] for state. Shortages takes nothing, and does not check access.
 func (s *Service) Shortages(ctx context.Context, id rules.ID, state *rules.State, q *quote.Quote) ([]quote.Message, error) {
-	d := &draft{state: state}
-	d.Holds = hold.Merge(q.Holds)
-	err := s.checkHolds(ctx, d, s.sources(id, state, s.now()))
-	if messages := shortageMessages(err); messages != nil {
+	holds := hold.Merge(q.Holds)
+	err := s.checkHolds(ctx, holds, s.sources(id, state, s.now()))
+	if messages := shortageMessages(explainShortage(err, state)); messages != nil {
 		return messages, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.checkUnknownLimits(ctx, q.UnknownLimits, d.Holds)
+	return nil, s.checkUnknownLimits(ctx, q.UnknownLimits, holds)
 }

@@ -99,11 +99,8 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.O
 			if err := s.price(ctx, &q, d, opening); err != nil {
 				return Opened{}, err
 			}
-			if err := s.checkHolds(ctx, d, carts); err != nil {
-				return Opened{}, err
-			}
 			d.turns = found.Turns
-			return s.insert(ctx, &d.Checkout, key)
+			return s.insert(ctx, d, key, carts)
 		}
 		// Remove the sold entries and retry. The retry finds a conflict, unless a later set had superseded all of them.
 		if err := s.clearSales(ctx, q.Cart, found.Sales); err != nil {
@@ -229,8 +226,10 @@ func (s *Service) clearSales(ctx context.Context, id rules.ID, sales []Row) erro
 	return nil
 }
 
-func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, error) {
-	o := Opening{Row: c.Row(), Digest: c.digest(), Key: key}
+// insert opens d if its holds fit. The pending attempts of carts do not count, because the shopper can cancel those.
+func (s *Service) insert(ctx context.Context, d *draft, key Hash, carts []rules.ID) (Opened, error) {
+	c := &d.Checkout
+	o := Opening{Row: c.Row(), Digest: c.digest(), Key: key, Holds: c.Holds, Carts: carts}
 	o.Marker, _ = s.markerOf(c)
 	var in Inserted
 	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
@@ -241,7 +240,7 @@ func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, er
 		in, err = Inserted{Row: row, Created: true}, nil
 	}
 	if err != nil {
-		return Opened{}, err
+		return Opened{}, explainShortage(err, d.state)
 	}
 	if in.Row.ID == c.ID {
 		s.counts.opened.Add(1)

@@ -80,13 +80,9 @@ func (s *Service) refuse(ctx context.Context, c *Checkout, refusal error) error 
 // blocks c had ended. It takes nothing.
 func (s *Service) CheckReplacement(ctx context.Context, c *Checkout, holds []hold.Hold) (err error) {
 	defer s.counts.countOutcome(&err)
-	if len(holds) == 0 {
-		return nil
-	}
-
 	carts := make([]rules.ID, len(c.turns))
 	for i, turn := range c.turns {
 		carts[i] = turn.Cart
 	}
-	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.CheckHolds(ctx, holds, carts) })
+	return s.checkHolds(ctx, holds, carts)
 }

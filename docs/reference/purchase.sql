@@ -6,8 +6,9 @@
 -- Each section is one transaction and one round trip. Without BEGIN, it commits implicitly after its last statement.
 -- The ledger's parameters appear as @name; the server receives them by position, with a cast.
 --
--- Two idioms abort a transaction. The division by zero fails on a database that was restarted or replaced. The statement
+-- Three idioms abort a transaction. The division by zero fails on a database that was restarted or replaced. The statement
 -- "INSERT INTO cartd_ledger_offers (id, goods)" violates a unique key if its condition holds, and so rejects the request.
+-- The cast of a text to INT does the same without a write.
 
 -- =====================================================================================================================
 -- 1. Survey
@@ -23,21 +24,19 @@ UNION ALL SELECT 'sale', checkout, 0 FROM cartd_ledger_sold WHERE entry = ANY(@e
 UNION ALL SELECT 'opening', checkout, 0 FROM cartd_ledger_openings WHERE opening = @key;
 
 -- =====================================================================================================================
--- 2. CheckHolds
+-- 2. Insert
 -- =====================================================================================================================
 
 -- 2.1
-BEGIN ISOLATION LEVEL repeatable read;
+SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server,
+    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), TRUE);
 
 -- 2.2
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
-
--- 2.3
 SELECT (SELECT id FROM cartd_ledger LIMIT 1),
     (SELECT string_agg(through || ' ' || region, E'\n') FROM cartd_ledger_searches WHERE region LIKE 'cartd:%'), TRUE,
     TRUE, NULL;
 
--- 2.4
+-- 2.3
 SELECT true, wanted, coalesce((SELECT taken FROM cartd_ledger_hold_counters WHERE hold = wanted), 0),
     (SELECT CAST(sum(quantity) AS BIGINT) FROM cartd_ledger_holds WHERE hold = wanted AND NOT sold),
     (
@@ -54,51 +53,75 @@ FROM (
 ) AS wanted_holds
 WHERE coalesce((SELECT taken FROM cartd_ledger_hold_counters WHERE hold = wanted), 0) > allowed - amount OR NOT true;
 
+-- 2.4
+INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
+SELECT @pass, @id, FALSE, @now
+WHERE (
+    true
+    AND NOT EXISTS (
+        SELECT 1
+        FROM (
+            SELECT substr(value, 1, 16) AS wanted,
+                CAST(encode(substr(value, 17, 20), 'escape') AS BIGINT) AS amount,
+                CAST(encode(substr(value, 37, 20), 'escape') AS BIGINT) AS allowed
+            FROM unnest(@holds) AS list (value)
+        ) AS wanted_holds
+        WHERE coalesce((SELECT taken FROM cartd_ledger_hold_counters WHERE hold = wanted), 0) > allowed - amount
+    )
+    AND (@latest = 0 OR @ledger = (SELECT id FROM cartd_ledger LIMIT 1))
+    AND TRUE
+    AND TRUE
+    AND NOT EXISTS (
+        SELECT 1
+        FROM cartd_ledger_searches AS loss
+        WHERE region LIKE 'cartd:missing:%'
+            AND NOT EXISTS (
+                SELECT 1
+                FROM cartd_ledger_searches
+                WHERE through >= loss.through
+                    AND region IN ('cartd:accepted', 'cartd:restored:' || substr(loss.region, 15))
+            )
+    )
+);
+
 -- 2.5
-COMMIT;
-
--- =====================================================================================================================
--- 3. Insert
--- =====================================================================================================================
-
--- 3.1
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server,
-    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), TRUE);
-
--- 3.2
 INSERT INTO cartd_ledger_carts (cart, touched_at)
-VALUES (@cart, @now)
+SELECT @cart, @now
+WHERE EXISTS (SELECT 1 FROM cartd_ledger_openings WHERE opening = @pass)
 ON CONFLICT (cart) DO UPDATE
 SET touched_at = CASE WHEN cartd_ledger_carts.touched_at > @now THEN cartd_ledger_carts.touched_at ELSE @now END;
 
--- 3.3
+-- 2.6
 INSERT INTO cartd_ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
 SELECT @id, @cart, nullif(@customer, ''), @state, nullif(@order, ''), @digest, @created, @expires, nullif(@completed, 0)
-WHERE NOT EXISTS (
-    SELECT 1
-    FROM cartd_ledger_checkouts
-    WHERE id = (SELECT CASE WHEN opened_at > @window THEN checkout END FROM cartd_ledger_openings WHERE opening = @key)
-)
+WHERE EXISTS (SELECT 1 FROM cartd_ledger_openings WHERE opening = @pass)
+    AND NOT EXISTS (
+        SELECT 1
+        FROM cartd_ledger_checkouts
+        WHERE id = (
+            SELECT CASE WHEN opened_at > @window THEN checkout END FROM cartd_ledger_openings WHERE opening = @key
+        )
+    )
     AND NOT EXISTS (SELECT cart FROM cartd_ledger_carts WHERE cart = @cart AND erased)
     AND NOT EXISTS (SELECT cart FROM cartd_ledger_carts WHERE cart = @marker AND erased)
     AND NOT EXISTS (SELECT 1 FROM cartd_ledger_deferred_erasures WHERE cart = @cart)
 ON CONFLICT DO NOTHING
 RETURNING id, cart, customer, state, order_id, created_at, expires_at, completed_at;
 
--- 3.4
+-- 2.7
 INSERT INTO cartd_ledger_outbox (subject, type, cart, occurred_at, due_at)
 SELECT id, 'checkout.opened', cart, @now, @now
 FROM cartd_ledger_checkouts
 WHERE id = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_offers WHERE id = @id)
 ON CONFLICT DO NOTHING;
 
--- 3.5
+-- 2.8
 INSERT INTO cartd_ledger_offers (id, goods, personal)
 SELECT @id, @goods, @personal
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id)
 ON CONFLICT DO NOTHING;
 
--- 3.6
+-- 2.9
 INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
 SELECT @key, id, id = @id, @now
 FROM cartd_ledger_checkouts
@@ -114,14 +137,17 @@ WHERE id = @id
 ON CONFLICT (opening) DO UPDATE
 SET checkout = excluded.checkout, created = excluded.created, opened_at = @now;
 
+-- 2.10
+DELETE FROM cartd_ledger_openings WHERE opening = @pass;
+
 -- =====================================================================================================================
--- 4. Get
+-- 3. Get
 -- =====================================================================================================================
 
--- 4.1
+-- 3.1
 SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
 
--- 4.2
+-- 3.2
 SELECT (SELECT id FROM cartd_ledger LIMIT 1),
     (SELECT string_agg(through || ' ' || region, E'\n') FROM cartd_ledger_searches WHERE region LIKE 'cartd:%'), TRUE,
     TRUE, wanted.*
@@ -177,24 +203,20 @@ LEFT JOIN (
     WHERE id = @id
 ) AS wanted ON TRUE;
 
--- 4.3
+-- 3.3
 SELECT 1
 FROM "cartd_ledger"
 WHERE coalesce(current_setting('synchronous_standby_names', TRUE), '') <> ''
 LIMIT 1 FOR KEY SHARE;
 
 -- =====================================================================================================================
--- 5. StartPayment
+-- 4. StartPayment
 -- =====================================================================================================================
 
--- 5.1
-BEGIN ISOLATION LEVEL repeatable read;
+-- 4.1 is the same as 2.1.
 
--- 5.2
-SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
-
--- 5.3
-SELECT 1
+-- 4.2
+SELECT CAST(CASE WHEN count(*) > 0 THEN 'cartd has rejected a request' END AS INT)
 WHERE EXISTS (
     SELECT 1
     FROM cartd_ledger_checkouts
@@ -202,25 +224,39 @@ WHERE EXISTS (
         AND coalesce(state, '') = 'open'
         AND expires_at > @now
         AND NOT EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND failed < started)
-);
+)
+    AND NOT (
+        true
+        AND NOT EXISTS (
+            SELECT 1
+            FROM (
+                SELECT substr(value, 1, 16) AS wanted,
+                    CAST(encode(substr(value, 17, 20), 'escape') AS BIGINT) AS amount,
+                    CAST(encode(substr(value, 37, 20), 'escape') AS BIGINT) AS allowed
+                FROM unnest(@holds) AS list (value)
+            ) AS wanted_holds
+            WHERE coalesce((SELECT taken FROM cartd_ledger_hold_counters WHERE hold = wanted), 0) > allowed - amount
+        )
+        AND (@latest = 0 OR @ledger = (SELECT id FROM cartd_ledger LIMIT 1))
+        AND TRUE
+        AND TRUE
+        AND NOT EXISTS (
+            SELECT 1
+            FROM cartd_ledger_searches AS loss
+            WHERE region LIKE 'cartd:missing:%'
+                AND NOT EXISTS (
+                    SELECT 1
+                    FROM cartd_ledger_searches
+                    WHERE through >= loss.through
+                        AND region IN ('cartd:accepted', 'cartd:restored:' || substr(loss.region, 15))
+                )
+        )
+    );
 
--- 5.4 is the same as 2.3.
-
--- 5.5 is the same as 2.4.
-
--- 5.6
-COMMIT;
-
--- =====================================================================================================================
--- 6. StartPayment
--- =====================================================================================================================
-
--- 6.1 is the same as 3.1.
-
--- 6.2
+-- 4.3
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;
 
--- 6.3
+-- 4.4
 INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
 SELECT @cart, @turn, @id, @now
 WHERE EXISTS (
@@ -233,7 +269,7 @@ WHERE EXISTS (
 )
     AND true;
 
--- 6.4
+-- 4.5
 INSERT INTO cartd_ledger_sold (entry, checkout, sold_at)
 SELECT value, @id, @now
 FROM unnest(@entries) AS list (value)
@@ -248,7 +284,7 @@ WHERE EXISTS (
     AND true
 ORDER BY value;
 
--- 6.5
+-- 4.6
 INSERT INTO cartd_ledger_offers (id, goods)
 SELECT @id, @id
 WHERE EXISTS (
@@ -334,7 +370,7 @@ WHERE EXISTS (
         AND true
     );
 
--- 6.6
+-- 4.7
 INSERT INTO cartd_ledger_reservations (claim, checkout, started_at, expires_at)
 SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id)
 FROM unnest(@claims) AS list (value)
@@ -349,7 +385,7 @@ WHERE EXISTS (
     AND true
 ON CONFLICT DO NOTHING;
 
--- 6.7
+-- 4.8
 INSERT INTO cartd_ledger_attempts (checkout, attempt, started_at, reference)
 SELECT checkout, started, started_at, reference
 FROM cartd_ledger_payments
@@ -367,7 +403,7 @@ ON CONFLICT (checkout, attempt) DO UPDATE
 SET reference = excluded.reference
 WHERE cartd_ledger_attempts.reference = '';
 
--- 6.8
+-- 4.9
 INSERT INTO cartd_ledger_watches (
     checkout, attempt, started_at, expires_at, reference, fields_hash, due_at, erased, withheld
 )
@@ -386,10 +422,10 @@ ON CONFLICT (checkout, attempt) DO UPDATE
 SET started_at = @now, expires_at = excluded.expires_at, reference = '', fields_hash = @hash, due_at = @due,
     quiet_since = NULL, erased = FALSE, refund_since = NULL, withheld = FALSE;
 
--- 6.9
+-- 4.10
 SELECT 1 WHERE NOT true;
 
--- 6.10
+-- 4.11
 DELETE
 FROM cartd_ledger_turns
 WHERE cart = @cart
@@ -397,14 +433,14 @@ WHERE cart = @cart
     AND checkout = @id
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'));
 
--- 6.11
+-- 4.12
 DELETE
 FROM cartd_ledger_sold
 WHERE entry = ANY(@entries)
     AND checkout = @id
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'));
 
--- 6.12
+-- 4.13
 INSERT INTO cartd_ledger_hold_counters (hold, taken)
 SELECT wanted, amount
 FROM (
@@ -426,7 +462,7 @@ ORDER BY 1
 ON CONFLICT (hold) DO UPDATE
 SET taken = cartd_ledger_hold_counters.taken + excluded.taken;
 
--- 6.13
+-- 4.14
 INSERT INTO cartd_ledger_offers (id, goods)
 SELECT @id, @id
 WHERE EXISTS (
@@ -465,7 +501,7 @@ WHERE EXISTS (
             )
     );
 
--- 6.14
+-- 4.15
 INSERT INTO cartd_ledger_holds (checkout, hold, quantity, sold)
 SELECT @id, wanted, amount, FALSE
 FROM (
@@ -484,7 +520,7 @@ WHERE EXISTS (
     AND true
 ON CONFLICT DO NOTHING;
 
--- 6.15
+-- 4.16
 INSERT INTO cartd_ledger_payments (checkout, started, failed, paid_by, started_at, revision, reference, changed_at)
 SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP
 WHERE EXISTS (
@@ -501,7 +537,7 @@ SET started = cartd_ledger_payments.started + 1, started_at = @now, revision = 0
     changed_at = CURRENT_TIMESTAMP
 RETURNING checkout;
 
--- 6.16
+-- 4.17
 SELECT id, cart, customer, state, order_id, created_at, expires_at, completed_at, goods, personal,
     (
         SELECT started || ' ' || failed || ' ' || paid_by || ' ' || started_at || ' ' || revision || ' ' || reference
@@ -551,15 +587,15 @@ LEFT JOIN cartd_ledger_offers USING (id)
 WHERE id = @id;
 
 -- =====================================================================================================================
--- 7. SetWatchedReference
+-- 5. SetWatchedReference
 -- =====================================================================================================================
 
--- 7.1 is the same as 3.1.
+-- 5.1 is the same as 2.1.
 
--- 7.2
+-- 5.2
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;
 
--- 7.3
+-- 5.3
 UPDATE cartd_ledger_payments
 SET changed_at = CURRENT_TIMESTAMP, reference = @reference, revision = revision + 1
 WHERE checkout = @id
@@ -567,47 +603,47 @@ WHERE checkout = @id
     AND reference <> @reference
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id);
 
--- 7.4
+-- 5.4
 UPDATE cartd_ledger_watches
 SET reference = @reference, due_at = @due, quiet_since = NULL
 WHERE checkout = @id AND attempt = @attempt
 RETURNING attempt;
 
--- 7.5 is the same as 6.16.
+-- 5.5 is the same as 4.17.
 
 -- =====================================================================================================================
--- 8. Get
+-- 6. Get
 -- =====================================================================================================================
 
--- 8.1
+-- 6.1
 SELECT 1 / (EXISTS (SELECT 1 FROM cartd_ledger WHERE id = $1) AND pg_postmaster_start_time() = $2)::INT AS same_server;
 
--- 8.2 is the same as 4.2.
+-- 6.2 is the same as 3.2.
 
--- 8.3 is the same as 4.3.
+-- 6.3 is the same as 3.3.
 
 -- =====================================================================================================================
--- 9. Sell
+-- 7. Sell
 -- =====================================================================================================================
 
--- 9.1 is the same as 3.1.
+-- 7.1 is the same as 2.1.
 
--- 9.2
+-- 7.2
 SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE;
 
--- 9.3
+-- 7.3
 INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
 SELECT @cart, @turn, @id, @now
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'));
 
--- 9.4
+-- 7.4
 INSERT INTO cartd_ledger_sold (entry, checkout, sold_at)
 SELECT value, @id, @now
 FROM unnest(@entries) AS list (value)
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
 ORDER BY value;
 
--- 9.5
+-- 7.5
 INSERT INTO cartd_ledger_offers (id, goods)
 SELECT @id, @id
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
@@ -692,43 +728,43 @@ WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(s
         )
     );
 
--- 9.6
+-- 7.6
 DELETE FROM cartd_ledger_reservations WHERE checkout = @id;
 
--- 9.7
+-- 7.7
 UPDATE cartd_ledger_payments
 SET paid_by = CASE WHEN @attempt = 0 AND failed < started THEN started ELSE @attempt END
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
     AND checkout = @id;
 
--- 9.8
+-- 7.8
 INSERT INTO cartd_ledger_uncleared (id, sold_at)
 SELECT @id, @now
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
 ON CONFLICT DO NOTHING;
 
--- 9.9
+-- 7.9
 UPDATE cartd_ledger_watches
 SET due_at = NULL, fields_hash = '', refund_since = NULL, withheld = FALSE
 WHERE checkout = @id
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
     AND attempt = (SELECT paid_by FROM cartd_ledger_payments WHERE checkout = @id);
 
--- 9.10
+-- 7.10
 UPDATE cartd_ledger_watches
 SET due_at = @now
 WHERE checkout = @id
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
     AND coalesce(due_at, 0) > @now;
 
--- 9.11
+-- 7.11
 INSERT INTO cartd_ledger_outbox (subject, type, cart, occurred_at, due_at)
 SELECT id, 'checkout.completed', cart, @now, @now
 FROM cartd_ledger_checkouts
 WHERE id = @id AND coalesce(state, '') IN ('open', 'expired')
 ON CONFLICT DO NOTHING;
 
--- 9.12
+-- 7.12
 INSERT INTO cartd_ledger_hold_counters (hold, taken)
 SELECT wanted, amount
 FROM (
@@ -742,7 +778,7 @@ ORDER BY 1
 ON CONFLICT (hold) DO UPDATE
 SET taken = cartd_ledger_hold_counters.taken + excluded.taken;
 
--- 9.13
+-- 7.13
 INSERT INTO cartd_ledger_offers (id, goods)
 SELECT @id, @id
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
@@ -776,7 +812,7 @@ WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(s
             )
     );
 
--- 9.14
+-- 7.14
 INSERT INTO cartd_ledger_holds (checkout, hold, quantity, sold)
 SELECT @id, wanted, amount, FALSE
 FROM (
@@ -787,17 +823,17 @@ FROM (
 WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'))
 ON CONFLICT DO NOTHING;
 
--- 9.15
+-- 7.15
 UPDATE cartd_ledger_holds
 SET sold = TRUE
 WHERE checkout = @id
     AND NOT coalesce(sold, FALSE)
     AND EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND coalesce(state, '') IN ('open', 'expired'));
 
--- 9.16
+-- 7.16
 UPDATE cartd_ledger_checkouts
 SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
     decided_at = CURRENT_TIMESTAMP
 WHERE id = @id AND coalesce(state, '') IN ('open', 'expired');
 
--- 9.17 is the same as 6.16.
+-- 7.17 is the same as 4.17.

@@ -17,10 +17,8 @@ import (
 func TestLedgerRoundTrips(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
-	for opening, want := range map[string]roundTrips{
-		"":            {opening: 2, reading: 2, paying: 2, referencing: 1, completing: 2},
-		holdOn("key"): {opening: 3, reading: 2, paying: 3, referencing: 1, completing: 2},
-	} {
+	want := roundTrips{opening: 2, reading: 2, paying: 2, referencing: 1, completing: 2}
+	for _, opening := range []string{"", holdOn("key")} {
 		if got := ledgerRoundTrips(t, opening); got != want {
 			t.Errorf("a sale that opens with %q takes the round trips %+v, want %+v", opening, got, want)
 		}

@@ -21,7 +21,8 @@ func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
 		"Attempts": attempts, "Reservation": reservation, "AttemptNeedsAnOpenCheckout": attemptNeedsAnOpenCheckout,
 		"CancelWhilePending": cancelWhilePending, "LatePayment": latePayment, "TryReference": tryReference,
 		"RacingPayments": racingPayments, "RacingCancellation": racingCancellation,
-		"SaleDuringManagedAttempt": saleDuringManagedAttempt, "Watches": watches, "Holds": holds,
+		"SaleDuringManagedAttempt": saleDuringManagedAttempt, "Watches": watches,
+		"Holds": holds, "OpeningWithHolds": openingWithHolds, "SellOut": sellOut,
 		"EraseWhilePending": eraseWhilePending, "AttemptAfterErasure": attemptAfterErasure, "EraseDeleted": eraseDeleted, "Merges": merges,
 	})
 }

@@ -19,16 +19,13 @@ import (
 // TestCostOfAManagedPurchase in cart/checkout/postgres counts the round trips of these calls.
 func TestCallsOfAPurchase(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
-		for want, b := range map[string]basket{
-			"Survey Insert Get StartPayment SetWatchedReference Get Sell":            w.newBasket(),
-			"Survey CheckHolds Insert Get StartPayment SetWatchedReference Get Sell": w.newBasket(mugs(1)),
-		} {
+		for _, b := range []basket{w.newBasket(), w.newBasket(mugs(1))} {
 			o := must(w.open(n.checkouts, b))
 			n.pay(o, card, "action-required 1")
 			w.atProvider(o, 1, payOnPage)
 			n.settle(o, "completed")
 			synctest.Sleep(time.Minute)
-			w.wantLedgerCalls(want)
+			w.wantLedgerCalls("Survey Insert Get StartPayment SetWatchedReference Get Sell")
 			w.wantState(o, "completed: completed")
 		}
 	})

@@ -56,10 +56,7 @@ func (n node) purchase(o ledgertest.Offer) (total cost) {
 	check := func(_ any, err error) { n.Check(err) }
 	carts := []rules.ID{o.Row.Cart}
 	check(n.l.Survey(ctx, checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: carts, Now: o.Sale.Now}))
-	if len(o.Sale.Holds) > 0 {
-		n.Check(n.l.CheckHolds(ctx, o.Sale.Holds, carts))
-	}
-	check(n.l.Insert(ctx, o.Opening))
+	check(n.l.Insert(ctx, o.CheckedOpening()))
 	check(n.l.Get(ctx, id))
 	check(n.l.SoldBy(ctx, []checkout.Row{o.Row}))
 	check(n.l.Get(ctx, id))
@@ -85,7 +82,7 @@ func (n node) findObstacles(paying ledgertest.Offer) {
 
 func TestCostOfAPurchase(t *testing.T) {
 	n := open(t, startServer(t).URL, Options{Tracer: costTracer{}, Timeout: time.Minute})
-	for holds, want := range map[int]cost{0: {9, 45}, 1: {11, 63}, 1000: {11, 63}} {
+	for holds, want := range map[int]cost{0: {9, 45}, 1: {9, 57}, 1000: {9, 57}} {
 		n.Equal(strconv.Itoa(holds)+" holds", n.purchase(offerWithHolds(holds)), want)
 	}
 }

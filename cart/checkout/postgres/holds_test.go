@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -71,6 +72,37 @@ func TestSoldOutKeyIsRefusedByARead(t *testing.T) {
 	}
 }
 
+// A transaction that writes or locks a row uses up a transaction id.
+func TestLatecomersWriteNothing(t *testing.T) {
+	pg := startServer(t, "autovacuum=off")
+	n := open(t, pg.URL, Options{Tracer: costTracer{}})
+	opened := holdtest.Fresh("", shoe(1, 1))
+	n.Open(opened)
+	n.Buy(holdtest.Fresh("", shoe(1, 1)))
+
+	nextID := func() (id int64) {
+		n.Check(n.l.w.queryRow(t.Context(), "SELECT txid_snapshot_xmax(txid_current_snapshot())", &id))
+		return id
+	}
+	before := nextID()
+
+	const latecomers = 20
+	var opening, paying cost
+	for range latecomers {
+		late := holdtest.Fresh("", shoe(1, 1))
+		late.Key = ledgertest.NewID()
+		_, errOpen := n.l.Insert(context.WithValue(t.Context(), costTracer{}, &opening), late.CheckedOpening())
+		_, errStart := n.l.StartPayment(context.WithValue(t.Context(), costTracer{}, &paying), opened.Sale)
+		for _, err := range []error{errOpen, errStart} {
+			if _, refused := errors.AsType[*hold.UnavailableError](err); !refused {
+				t.Fatalf("got %v, want a refusal", err)
+			}
+		}
+	}
+	n.Equal("used transaction ids", nextID()-before, int64(0))
+	n.Equal("round trips of openings and attempts", []int{opening.Trips, paying.Trips}, []int{latecomers, 2 * latecomers})
+}
+
 // A role without the tables behaves like an older release: it neither takes, releases nor settles holds.
 func TestNodeWithoutTheTablesForHolds(t *testing.T) {
 	pg := startServer(t)
@@ -84,7 +116,8 @@ func TestNodeWithoutTheTablesForHolds(t *testing.T) {
 
 	_, errStart := n.l.StartPayment(t.Context(), unpaid.Sale)
 	_, _, errSell := n.l.Sell(t.Context(), unpaid.Sale)
-	for _, err := range []error{errStart, errSell, n.l.CheckHolds(t.Context(), unpaid.Sale.Holds, nil)} {
+	_, errOpen := n.l.Insert(t.Context(), holdtest.Fresh("", unpaid.Sale.Holds...).CheckedOpening())
+	for _, err := range []error{errOpen, errStart, errSell, n.l.CheckHolds(t.Context(), unpaid.Sale.Holds, nil)} {
 		n.Equal("the error", err, hold.ErrNoTables)
 	}
 	n.Buy(ledgertest.Fresh(""))

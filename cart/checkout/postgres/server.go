@@ -27,6 +27,9 @@ var (
 		IndexExists: "EXISTS (SELECT 1 FROM pg_index WHERE indexrelid = to_regclass('$1') AND indisvalid)",
 		Like:        `lower(encode($1, 'escape') COLLATE "C") LIKE $2`,
 		Decimal:     "CAST(encode($1, 'escape') AS BIGINT)",
+
+		// The cast fails, and the server's log shows the text. The aggregate keeps the planner from evaluating it.
+		Reject: "SELECT CAST(CASE WHEN count(*) > 0 THEN 'cartd has rejected a request' END AS INT)",
 	}
 	translations dialect.Cache
 )
@@ -52,6 +55,7 @@ func typeOf(value any) string {
 // PostgreSQL error codes (SQLSTATE).
 const (
 	divisionByZero   = "22012"
+	invalidText      = "22P02"
 	uniqueViolation  = "23505"
 	permissionDenied = "42501"
 	duplicateTable   = "42P07"
@@ -166,7 +170,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confir
 		}
 	})
 	switch codeOf(err) {
-	case uniqueViolation:
+	case uniqueViolation, invalidText: // see syntax.Reject
 		return sqlledger.ErrDuplicate
 	case divisionByZero:
 		return errOtherServer

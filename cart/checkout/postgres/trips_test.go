@@ -9,8 +9,8 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// tripsByHolds is the number of round trips of a purchase, by its number of holds.
-var tripsByHolds = []int{9, 11}
+// tripsOfAPurchase is the number of round trips of a purchase, with or without holds.
+const tripsOfAPurchase = 9
 
 // countTrips runs a test in a bubble, with a counter in front of url. The bubble's clock stands still while a goroutine waits
 // for the network, so no health check starts during a purchase.
@@ -24,8 +24,8 @@ func (n node) expectTrips(what string, counter *pgtest.Counter, holds int) {
 	n.Helper()
 	counter.Take()
 	n.purchase(offerWithHolds(holds))
-	if trips, _ := counter.Take(); trips != tripsByHolds[holds] {
-		n.Errorf("%s with %d holds took %d round trips, want %d", what, holds, trips, tripsByHolds[holds])
+	if trips, _ := counter.Take(); trips != tripsOfAPurchase {
+		n.Errorf("%s with %d holds took %d round trips, want %d", what, holds, trips, tripsOfAPurchase)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestRoundTripsAfterTheStart(t *testing.T) {
 	for route, url := range map[string]string{"direct": server.URL, "pooler": pooler.URL("postgres")} {
 		t.Run(route, func(t *testing.T) {
 			countTrips(t, url, func(t *testing.T, counter *pgtest.Counter) {
-				for holds := range tripsByHolds {
+				for holds := range 2 {
 					n := open(t, counter.URL, Options{Lag: time.Minute})
 					synctest.Sleep(2 * checkEvery)
 					n.expectTripsOnTwoConnections("a first purchase", counter, holds)
@@ -76,7 +76,7 @@ func TestRoundTripsAfterAnIdleHour(t *testing.T) {
 		trips, conns := counter.Take()
 		n.Equal("idle round trips, and their connections", []int{trips, conns}, []int{int(window / checkEvery), 2})
 
-		for holds := range tripsByHolds {
+		for holds := range 2 {
 			n.expectTripsOnTwoConnections("a first purchase", counter, holds)
 		}
 	})

@@ -40,10 +40,7 @@ func (n node) managedPurchase(o ledgertest.Offer) (total cost) {
 	carts := []rules.ID{o.Row.Cart}
 	o.Sale.Watched, o.Sale.Attempt = true, 1
 	check(n.l.Survey(ctx, checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: carts, Now: o.Sale.Now}))
-	if len(o.Sale.Holds) > 0 {
-		n.Check(n.l.CheckHolds(ctx, o.Sale.Holds, carts))
-	}
-	check(n.l.Insert(ctx, o.Opening))
+	check(n.l.Insert(ctx, o.CheckedOpening()))
 	check(n.l.Get(ctx, id))
 	check(n.l.StartPayment(ctx, o.Sale))
 	check(n.l.SetWatchedReference(ctx, id, 1, "pay-1", o.Sale.Now))
@@ -71,7 +68,7 @@ func (n node) refundLatePayment() {
 func TestCostOfAManagedPurchase(t *testing.T) {
 	n := open(t, startServer(t).URL, Options{Tracer: costTracer{}, Timeout: time.Minute})
 	n.Equal("round trips", n.managedPurchase(offerWithHolds(0)).Trips, 7)
-	n.Equal("round trips with holds", n.managedPurchase(offerWithHolds(3)).Trips, 9)
+	n.Equal("round trips with holds", n.managedPurchase(offerWithHolds(3)).Trips, 7)
 }
 
 func TestWatchesCostNothingUntilDue(t *testing.T) {

@@ -30,6 +30,9 @@ var (
 		IndexExists: "EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '$1')",
 		Like:        "CAST($1 AS TEXT) LIKE $2",
 		Decimal:     "CAST($1 AS BIGINT)",
+
+		// SQLite can raise an error only in a trigger. The rows are rolled back before they reach the disk.
+		Reject: "INSERT INTO cartd_ledger_offers (id, goods) SELECT x'', x'' FROM (VALUES (1), (2))",
 	}
 	translations dialect.Cache
 

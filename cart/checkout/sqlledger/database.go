@@ -23,7 +23,8 @@ type Database interface {
 }
 
 var (
-	// ErrDuplicate means that a transaction was rolled back because it violated a unique constraint.
+	// ErrDuplicate means that a transaction was rolled back because it violated a unique constraint, or one of its
+	// statements has rejected the request.
 	ErrDuplicate = errors.New("duplicate key")
 	// ErrNone means that the database, directory or file contains no ledger.
 	ErrNone = errors.New("no ledger found")

@@ -54,6 +54,7 @@ var fromWanted = fmt.Sprintf(" FROM (SELECT substr(value, 1, %d) AS wanted, %s A
 const (
 	holdIsNew  = "(SELECT quantity FROM cartd_ledger_holds WHERE checkout = @id AND hold = wanted) IS NULL"
 	itsCounter = "coalesce((SELECT taken FROM cartd_ledger_hold_counters WHERE hold = wanted), 0)"
+	isShort    = itsCounter + " > allowed - amount"
 )
 
 // changeCounters returns a statement that locks counters in order, and adds to them. query yields hashes and amounts.
@@ -118,7 +119,7 @@ func (t *Transaction) addExcess(holds []hold.Hold, carts []rules.ID) (result fun
 	)
 	read := t.add(Args{"holds": holdList(holds), "carts": list(carts)},
 		"SELECT "+hasHoldTables+", wanted, "+itsCounter+", ("+pending+"), ("+own+")"+
-			fromWanted+" WHERE "+itsCounter+" > allowed - amount OR NOT "+hasHoldTables)
+			fromWanted+" WHERE "+isShort+" OR NOT "+hasHoldTables)
 	return func() (map[hold.Hash]hold.Usage, error) {
 		usages := make(map[hold.Hash]hold.Usage, len(read.Rows))
 		for _, r := range read.Rows {
@@ -165,19 +166,14 @@ func (l *Ledger) addHoldCheck(ctx context.Context, t *Transaction, holds []hold.
 	}
 }
 
-// refusesAttempt reports whether a read shows that an attempt to pay for s could start, but for its holds. Once a key is
-// sold out, this keeps the remaining buyers from queueing for its counter.
-func (l *Ledger) refusesAttempt(ctx context.Context, s checkout.Sale) (bool, error) {
-	if len(s.Holds) == 0 {
-		return false, nil
-	}
-	var t Transaction
-	startable := t.add(Args{"id": s.ID[:], "now": millis(s.Now)}, "SELECT 1 "+ifStartable)
-	checkHolds := l.addHoldCheck(ctx, &t, s.Holds, nil)
-	if err := l.db.Run(ctx, t); err != nil {
-		return false, err
-	}
-	return startable.yielded() && checkHolds() != nil, nil
+// holdsFit returns an SQL condition that is true only if addHoldCheck would accept the holds, and adds its parameters to args.
+// If it is false, only that check tells whether they must be refused, and why.
+//
+// Once a key is sold out, the condition keeps the remaining buyers from writing, and from queueing for its counter. It decides
+// nothing, because addHolds checks again under the counter's lock.
+func (l *Ledger) holdsFit(args Args, holds []hold.Hold) string {
+	args["holds"] = holdList(holds)
+	return "(" + hasHoldTables + " AND NOT EXISTS (SELECT 1" + fromWanted + " WHERE " + isShort + ") AND " + l.Expected().intact(args) + ")"
 }
 
 // CheckHolds implements [checkout.Holds].

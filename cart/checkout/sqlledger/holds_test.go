@@ -239,16 +239,21 @@ func TestIncompleteLedgerTakesNoHolds(t *testing.T) {
 			old, s := other(t), one(t)
 			old.Buy(holdtest.Fresh("", shoe(1, 5)))
 			paying, next := s.Reserve(holdtest.Fresh("", shoe(1, 5))), holdtest.Fresh("", shoe(1, 5))
-			s.Open(next) // as an older release would, even during the loss
+			s.Open(next)
 
 			s.l.Expect(old.l.Expected())
-			errUnaudited := s.l.CheckHolds(t.Context(), next.Sale.Holds, nil)
+			_, errUnaudited := s.l.Insert(t.Context(), holdtest.Fresh("", shoe(1, 5)).CheckedOpening())
+			_, errUnauditedStart := s.l.StartPayment(t.Context(), next.Sale)
 			s.audit()
 			s.l.Expect(sqlledger.Fingerprint{}) // like a node that never knew the old ledger
-			errOpen := s.l.CheckHolds(t.Context(), next.Sale.Holds, nil)
+			errCheck := s.l.CheckHolds(t.Context(), next.Sale.Holds, nil)
+			_, errOpen := s.l.Insert(t.Context(), holdtest.Fresh("", shoe(1, 5)).CheckedOpening())
 			_, errStart := s.l.StartPayment(t.Context(), next.Sale)
 			_, _, errSell := s.l.Sell(t.Context(), next.Sale)
-			for step, err := range map[string]error{"opening before an audit": errUnaudited, "opening": errOpen, "attempt": errStart, "sale": errSell} {
+			for step, err := range map[string]error{
+				"opening before an audit": errUnaudited, "attempt before an audit": errUnauditedStart,
+				"check": errCheck, "opening": errOpen, "attempt": errStart, "sale": errSell,
+			} {
 				if !errors.Is(err, checkout.ErrIncomplete) {
 					t.Errorf("%s: got %v, want ErrIncomplete", step, err)
 				}

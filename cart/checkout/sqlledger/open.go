@@ -8,16 +8,23 @@ import (
 )
 
 const (
-	lockCart = `INSERT INTO cartd_ledger_carts (cart, touched_at) VALUES (@cart, @now) ON CONFLICT (cart) DO UPDATE SET ` + touch
-	touch    = `touched_at = CASE WHEN cartd_ledger_carts.touched_at > @now THEN cartd_ledger_carts.touched_at ELSE @now END`
+	insertCart = "INSERT INTO cartd_ledger_carts (cart, touched_at) "
+	orTouch    = " ON CONFLICT (cart) DO UPDATE SET " + touch
+	lockCart   = insertCart + "VALUES (@cart, @now)" + orTouch
+	touch      = `touched_at = CASE WHEN cartd_ledger_carts.touched_at > @now THEN cartd_ledger_carts.touched_at ELSE @now END`
 
 	selectErased = "SELECT cart FROM cartd_ledger_carts WHERE cart = @cart AND erased"
 	selectMarker = "SELECT cart FROM cartd_ledger_carts WHERE cart = @marker AND erased"
 
-	ofOpening = " FROM cartd_ledger_checkouts WHERE id = " +
+	insertOpening = "INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at) "
+	ofOpening     = " FROM cartd_ledger_checkouts WHERE id = " +
 		"(SELECT CASE WHEN opened_at > @window THEN checkout END FROM cartd_ledger_openings WHERE opening = @key)"
 	selectOpening = "SELECT (SELECT created FROM cartd_ledger_openings WHERE opening = @key), " + rowColumns + ofOpening
 	keyIsNew      = "NOT EXISTS (SELECT 1" + ofOpening + ")"
+
+	cartExists = "NOT EXISTS (" + selectErased + ") AND NOT EXISTS (" + selectMarker + ") AND NOT " + isDeferred
+	mayOpen    = keyIsNew + " AND " + cartExists
+	thisIfOpen = "WHERE id = @id AND " + unindexedState + " = 'open'"
 
 	// The caller must append a WHERE clause to these two statements.
 	insertCheckout = `INSERT INTO cartd_ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
@@ -93,12 +100,15 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 
 	// Most openings are the first of their offer, and need only half of the statements of reopen.
 	var t Transaction
-	t.add(args, lockCart)
-	inserted := l.addOpening(&t, args, o.Key, "WHERE id = @id AND "+unindexedState+" = 'open'")
+	checkHolds := l.addHoldCheck(ctx, &t, o.Holds, o.Carts)
+	inserted := l.addFirstOpening(&t, args, o)
 	if err := l.db.Run(ctx, t); err != nil {
 		return checkout.Inserted{}, err
 	}
 	if !inserted.yielded() {
+		if err := checkHolds(); err != nil {
+			return checkout.Inserted{}, err
+		}
 		return l.reopen(ctx, o, args)
 	}
 	l.noteChange(checkout.Head{}, now)
@@ -106,17 +116,38 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 	return checkout.Inserted{Row: row, Created: true}, nil
 }
 
-// addOpening adds the statements that insert a checkout, unless its key is known, its offer is open or its cart is erased.
+// addFirstOpening adds the statements that lock the cart and insert o. They neither write nor lock a row unless holdsFit is true.
+func (l *Ledger) addFirstOpening(t *Transaction, args Args, o checkout.Opening) (inserted *Statement) {
+	if len(o.Holds) == 0 {
+		t.add(args, lockCart)
+		return l.addOpening(t, args, o.Key, mayOpen, thisIfOpen)
+	}
+
+	// A counter can change between two statements, so only the first looks at the holds. It tells the others with a row that no
+	// other transaction sees. Rejecting the request with an error would cost a round trip, and a log entry for each latecomer.
+	const (
+		thisPass = " FROM cartd_ledger_openings WHERE opening = @pass"
+		admitted = "EXISTS (SELECT 1" + thisPass + ")"
+	)
+	pass := rules.NewID()
+	args["pass"] = pass[:]
+	t.add(args,
+		insertOpening+"SELECT @pass, @id, FALSE, @now WHERE "+l.holdsFit(args, o.Holds),
+		insertCart+"SELECT @cart, @now WHERE "+admitted+orTouch)
+	inserted = l.addOpening(t, args, o.Key, admitted+" AND "+mayOpen, thisIfOpen)
+	t.add(args, "DELETE"+thisPass)
+	return inserted
+}
+
+// addOpening adds the statements that insert a checkout if the SQL condition allowed is true, and its offer is not open yet.
 // They bind a new key to the checkout that the WHERE clause offered selects. The returned statement yields the headColumns
-// of an inserted checkout. The transaction must already have locked the cart.
-func (l *Ledger) addOpening(t *Transaction, args Args, key checkout.Hash, offered string) (inserted *Statement) {
-	const cartExists = "NOT EXISTS (" + selectErased + ") AND NOT EXISTS (" + selectMarker + ") AND NOT " + isDeferred
-	inserted = t.add(args, insertCheckout+"WHERE "+keyIsNew+" AND "+cartExists+" ON CONFLICT DO NOTHING RETURNING "+headColumns)
+// of an inserted checkout. If allowed is true, the transaction must already have locked the cart.
+func (l *Ledger) addOpening(t *Transaction, args Args, key checkout.Hash, allowed, offered string) (inserted *Statement) {
+	inserted = t.add(args, insertCheckout+"WHERE "+allowed+" ON CONFLICT DO NOTHING RETURNING "+headColumns)
 	l.addEvent(t, args, Opened, "id = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_offers WHERE id = @id)")
 	t.add(args, insertOffer+"WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING")
 	if key != (checkout.Hash{}) {
-		t.add(args, `INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
-			SELECT @key, id, id = @id, @now FROM cartd_ledger_checkouts `+offered+" AND "+keyIsNew+`
+		t.add(args, insertOpening+`SELECT @key, id, id = @id, @now FROM cartd_ledger_checkouts `+offered+" AND "+keyIsNew+`
 			ON CONFLICT (opening) DO UPDATE SET checkout = excluded.checkout, created = excluded.created, opened_at = @now`)
 	}
 	return inserted
@@ -138,7 +169,7 @@ func (l *Ledger) reopen(ctx context.Context, o checkout.Opening, args Args) (che
 	earlier := t.addReplay(o.Key, args)
 	l.addChange(&t, args, checkout.Expired, overdue)
 	t.add(args, extend)
-	l.addOpening(&t, args, o.Key, offered)
+	l.addOpening(&t, args, o.Key, mayOpen, offered)
 	found := t.add(args, selectRows+offered)
 	if err := l.db.Run(ctx, t); err != nil {
 		return checkout.Inserted{}, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/internal/dialect"
 )
 
 const (
@@ -21,7 +22,6 @@ const (
 	// isStartable is true if the checkout @id is open, and has no pending attempt.
 	isStartable = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND " + unindexedState + " = 'open' AND " +
 		"expires_at > @now AND NOT " + unfailed + ")"
-	ifStartable = "WHERE " + isStartable
 	// lacksPersonalData is true if the checkout @id has been erased.
 	lacksPersonalData = "(SELECT coalesce(length(personal), 0) FROM cartd_ledger_offers WHERE id = @id) = 0"
 
@@ -50,6 +50,8 @@ func asAttempts(value any) checkout.Attempts {
 // The transaction claims the sale numbers and entries as a sale does, and gives them up again before it commits. That
 // fails if any of them is sold. It also makes the transaction take turns with every sale and attempt that it conflicts
 // with, so that the later one sees the earlier one's reservation.
+//
+// If the holds clearly do not fit, the first statement ends the transaction, before it has written or locked a row.
 func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result checkout.Reserved, err error) {
 	const provisional = " AND checkout = @id AND " + isUndecided
 	startable := isStartable
@@ -63,15 +65,14 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 		}
 		return nil
 	}
+	mayBeLate := len(s.Holds) > 0
 	result.Head, result.SoldBy, err = l.compete(ctx, s, ownObstacle, func(s checkout.Sale) (checkout.Row, error) {
-		switch refused, err := l.refusesAttempt(ctx, s); {
-		case err != nil:
-			return checkout.Row{}, err
-		case refused:
-			return checkout.Row{}, ErrDuplicate // as from the transaction, so that compete looks for the cause
-		}
 		args := saleArgs(s)
 		var t Transaction
+		if mayBeLate {
+			t.add(args, dialect.RejectIf(isStartable+" AND NOT "+l.holdsFit(args, s.Holds)))
+			mayBeLate = false // compete tries again only if it has found no reason to refuse
+		}
 		t.addClaims(s, args, where)
 		t.add(args, failIfReserved(where)+" OR ("+lacksPersonalData+" AND "+startable+")",
 			insertReservation+"SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id) FROM @claims "+

@@ -33,8 +33,9 @@ const (
 -- Each section is one transaction and one round trip. Without BEGIN, it commits implicitly after its last statement.
 -- The ledger's parameters appear as @name; the server receives them by position, with a cast.
 --
--- Two idioms abort a transaction. The division by zero fails on a database that was restarted or replaced. The statement
+-- Three idioms abort a transaction. The division by zero fails on a database that was restarted or replaced. The statement
 -- "INSERT INTO cartd_ledger_offers (id, goods)" violates a unique key if its condition holds, and so rejects the request.
+-- The cast of a text to INT does the same without a write.
 `
 )
 

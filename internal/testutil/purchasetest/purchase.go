@@ -40,7 +40,7 @@ func newPurchase() *Purchase {
 	offer.Key = ledgertest.NewID()
 
 	p := &Purchase{offer: offer}
-	p.Calls = []Call{{"Survey", p.survey}, {"CheckHolds", p.checkHolds}, {"Insert", p.insert}, {"Get", p.get}}
+	p.Calls = []Call{{"Survey", p.survey}, {"Insert", p.insert}, {"Get", p.get}}
 	return p
 }
 
@@ -95,12 +95,8 @@ func (p *Purchase) survey(ctx context.Context, l *sqlledger.Ledger) error {
 	return err
 }
 
-func (p *Purchase) checkHolds(ctx context.Context, l *sqlledger.Ledger) error {
-	return l.CheckHolds(ctx, p.offer.Sale.Holds, p.carts())
-}
-
 func (p *Purchase) insert(ctx context.Context, l *sqlledger.Ledger) error {
-	inserted, err := l.Insert(ctx, p.offer.Opening)
+	inserted, err := l.Insert(ctx, p.offer.CheckedOpening())
 	return p.report(inserted.Row.Head, err)
 }
 

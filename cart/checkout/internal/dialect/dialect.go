@@ -21,6 +21,9 @@ type Syntax struct {
 
 	// These templates implement [IndexExists], [MayBeLike] and [Decimal], whose arguments are $1 and $2.
 	IndexExists, Like, Decimal string
+
+	// Reject implements [RejectIf]. It is the beginning of a statement that fails if the WHERE clause after it holds.
+	Reject string
 }
 
 // IndexExists returns an SQL condition that is true if an index is known to be usable.
@@ -34,6 +37,12 @@ func MayBeLike(column, pattern string) string { return "MAY_BE_LIKE(" + column +
 func Decimal(column string, offset, digits int) string {
 	return fmt.Sprintf("DECIMAL_OF(substr(%s, %d, %d))", column, offset+1, digits)
 }
+
+// RejectIf returns a statement that fails its transaction if an SQL condition is true. The driver reports that like a violated
+// unique constraint. On a database with row locks, the statement neither writes nor locks a row.
+func RejectIf(condition string) string { return reject + " WHERE " + condition }
+
+const reject = "REJECT_REQUEST"
 
 // Cache holds the translations for one [Syntax]. The zero value is ready, and it is safe for concurrent use.
 type Cache struct{ known sync.Map }
@@ -77,6 +86,7 @@ func (s Syntax) translate(sql string, named map[string]any) (t translation) {
 	sql = indexExists.ReplaceAllString(sql, s.IndexExists)
 	sql = mayBeLike.ReplaceAllString(sql, s.Like)
 	sql = decimal.ReplaceAllString(sql, s.Decimal)
+	sql = strings.Replace(sql, reject, s.Reject, 1)
 	formats := map[string]string{"": "%s", "IN ": s.In, "FROM ": s.From}
 	t.sql = parameter.ReplaceAllStringFunc(sql, func(match string) string {
 		keyword, name, _ := strings.Cut(match, "@")
