@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"cartd/api/client"
+	"cartd/cart/checkout"
 	"cartd/cart/checkout/payment"
 )
 
@@ -154,7 +155,7 @@ func TestPayLimitsAttempts(t *testing.T) {
 		return payment.Reply{State: payment.Failed, Message: refusal}, nil
 	}, Guard{})
 	c := m.priced(m.guestScene())
-	for range payment.MaxAttempts {
+	for range checkout.MaxAttempts {
 		var got client.PaymentResult
 		node.do("POST", c.payPath(), "", c.credentials...).want(http.StatusOK).decode(&got)
 		if got.Status != client.PaymentResultStatusUnpaid || got.Message == nil || *got.Message != refusal {

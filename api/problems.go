@@ -10,7 +10,6 @@ import (
 
 	"cartd/api/internal/strictjson"
 	"cartd/cart/checkout"
-	"cartd/cart/checkout/payment"
 	"cartd/cart/hold"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -89,7 +88,7 @@ var kindOf = map[rules.Reason]problemKind{
 	checkout.PaymentInProgress:    {"payment-pending", http.StatusConflict, "Payment pending"},
 	hold.Unavailable:              {"hold-unavailable", http.StatusConflict, "Hold unavailable"},
 	quote.Unavailable:             {"pricing-unavailable", http.StatusServiceUnavailable, "Pricing unavailable"},
-	payment.TooManyAttempts:       {"rate-limited", http.StatusTooManyRequests, "Too many payment attempts"},
+	checkout.TooManyAttempts:      {"rate-limited", http.StatusTooManyRequests, "Too many payment attempts"},
 }
 
 // retryAfter returns the default Retry-After value for k in seconds, or "" if the client should not retry.
@@ -97,7 +96,7 @@ func (k problemKind) retryAfter() string {
 	switch {
 	case k == kindOf[rules.TooManyOperations]: // a cart takes hours to forget idempotency keys
 		return "3600"
-	case k == kindOf[payment.TooManyAttempts]: // only a new checkout helps, so keep clients from retrying soon
+	case k == kindOf[checkout.TooManyAttempts]: // only a new checkout helps, so keep clients from retrying soon
 		return "3600"
 	case k.status == http.StatusServiceUnavailable, k.status == http.StatusTooManyRequests:
 		return "1"

@@ -15,7 +15,17 @@ import (
 // MaxReference is the maximum length of a payment's reference, in bytes.
 const MaxReference = 255
 
+// MaxAttempts is the number of payment attempts that one checkout may start. Each read of a checkout includes all of them.
+const MaxAttempts = 50
+
+// TooManyAttempts is the reason of the error for a checkout that has reached a limit on its payments or attempts.
+const TooManyAttempts rules.Reason = "too-many-attempts"
+
 var (
+	errTooManyAttempts = &rules.Error{
+		Reason: TooManyAttempts,
+		Detail: fmt.Sprintf("the checkout has reached the limit of %d payment attempts; cancel it and open another", MaxAttempts),
+	}
 	errNoPayments = &rules.Error{
 		Reason: Unavailable,
 		Detail: "the ledger cannot store payment attempts; if it is in PostgreSQL, run cartd migrate as the owner of its tables",
@@ -44,8 +54,8 @@ var (
 // [ErrNotFound].
 //
 // It returns a [ConflictError] if a competing checkout was completed, a [PaymentPendingError] if one is being paid,
-// an error with the reason [Closed] if the checkout is not open or fails [Service.CheckAttempt], and one with the reason
-// "hold-unavailable" if a hold does not fit.
+// an error with the reason [Closed] if the checkout is not open, and one with the reason "hold-unavailable" if a hold does not
+// fit. It also returns the errors of [Service.CheckAttempt].
 func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Checkout, started bool, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.getForPayment(ctx, id, a)

@@ -24,7 +24,8 @@ func catalogPricedLines(offer *rules.View) (indexes []int) {
 
 // CheckAttempt returns the holds that a new payment attempt for c must take, with their current limits. It may wait for the
 // shop's catalog endpoint. The error has the reason [Closed] if c has been erased, or if one of its products has been withdrawn
-// or has got a sales limit. If a competing checkout has been sold too, it is a [ConflictError] instead.
+// or has got a sales limit. It is [TooManyAttempts] if c has had [MaxAttempts]. If a competing checkout has been sold too, the
+// error is a [ConflictError] instead.
 func (s *Service) CheckAttempt(ctx context.Context, c *Checkout) (_ []hold.Hold, err error) {
 	defer s.counts.countOutcome(&err)
 	return s.checkAttempt(ctx, c)
@@ -36,6 +37,8 @@ func (s *Service) checkAttempt(ctx context.Context, c *Checkout) ([]hold.Hold, e
 		return c.Holds, nil // the ledger starts no attempt
 	case c.erased:
 		return nil, s.refuse(ctx, c, ErrCheckoutErased)
+	case c.Attempts.Started >= MaxAttempts:
+		return nil, s.refuse(ctx, c, errTooManyAttempts)
 	}
 	return s.recheck(ctx, c, c.catalogPriced)
 }

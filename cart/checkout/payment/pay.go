@@ -12,22 +12,17 @@ import (
 	"cartd/cart/rules"
 )
 
-// Limits for each checkout. They slow down card testing, and bound the work of a settlement.
-const (
-	MaxPayments = 10 // attempts that have a reference
-	MaxAttempts = 50
-)
-
-// TooManyAttempts is the reason of the error for a checkout that has reached MaxPayments or MaxAttempts.
-const TooManyAttempts rules.Reason = "too-many-attempts"
+// MaxPayments limits the attempts of a checkout that have a reference. It slows down card testing, and bounds the work of a
+// settlement.
+const MaxPayments = 10
 
 var (
 	// ErrOverQuota is returned if a request with [Request.OverQuota] would have to start an attempt.
 	ErrOverQuota = errors.New("payment: the caller may not start another attempt")
 
 	errTooManyAttempts = &rules.Error{
-		Reason: TooManyAttempts,
-		Detail: fmt.Sprintf("the checkout has had %d payments or %d attempts; cancel it and open another", MaxPayments, MaxAttempts),
+		Reason: checkout.TooManyAttempts,
+		Detail: fmt.Sprintf("the checkout has had %d payments or %d attempts; cancel it and open another", MaxPayments, checkout.MaxAttempts),
 	}
 	errContended = &rules.Error{Reason: checkout.Unavailable, Detail: "other requests keep starting payments for this cart; retry later"}
 )
@@ -52,7 +47,7 @@ type Request struct {
 // fields is open, Pay returns the refusal as an error instead, because that payment can still complete the checkout.
 //
 // It returns a [checkout.PaymentPendingError] if a back end's attempt is pending, or if another checkout's payment can no longer
-// be canceled. Other errors are those of [checkout.Service.StartPayment], or have the reason [TooManyAttempts].
+// be canceled. Other errors are those of [checkout.Service.StartPayment], or have the reason [checkout.TooManyAttempts].
 func (s *Service) Pay(ctx context.Context, q Request) (Result, error) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
@@ -157,7 +152,7 @@ func (p *payer) checkLimits(attempt int) error {
 		}
 	}
 	switch {
-	case payments >= MaxPayments, attempt > MaxAttempts:
+	case payments >= MaxPayments, attempt > checkout.MaxAttempts:
 		return errTooManyAttempts
 	case p.request.OverQuota:
 		return ErrOverQuota

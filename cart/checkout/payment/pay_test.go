@@ -254,30 +254,30 @@ func TestCapOnPayments(t *testing.T) {
 			n.pay(o, fmt.Sprint("card ", i), fmt.Sprint("action-required ", i))
 		}
 		w.takeSteps()
-		n.pay(o, card, string(payment.TooManyAttempts))
+		n.pay(o, card, string(checkout.TooManyAttempts))
 		w.wantCalls() // the last payment was not canceled
 		n.pay(o, "card 10", "action-required 10")
 		w.atProvider(o, payment.MaxPayments, decline)
-		n.pay(o, "card 10", string(payment.TooManyAttempts))
+		n.pay(o, "card 10", string(checkout.TooManyAttempts))
 	})
 }
 
 func TestCapOnAttempts(t *testing.T) {
 	inShop(t, func(w *world, n *node) {
 		o, slow := w.newOrder(), w.boot(clock{})
-		for range payment.MaxAttempts - 1 {
+		for range checkout.MaxAttempts - 1 {
 			n.pay(o, refused, "unpaid Declined.")
 		}
 		w.setRoute("StartPayment", trip{request: 500 * time.Millisecond})
 		var racing sync.WaitGroup
-		racing.Go(func() { slow.pay(o, card, string(payment.TooManyAttempts)) })
+		racing.Go(func() { slow.pay(o, card, string(checkout.TooManyAttempts)) })
 		synctest.Sleep(time.Millisecond)
 		w.routeBy(prompt)
 		n.pay(o, refused, "unpaid Declined.")
 		racing.Wait()
-		n.pay(o, card, string(payment.TooManyAttempts))
+		n.pay(o, card, string(checkout.TooManyAttempts))
 		n.settle(o, "unpaid")
-		w.equal("created payments", len(w.provider.creates), payment.MaxAttempts)
+		w.equal("created payments", len(w.provider.creates), checkout.MaxAttempts)
 	})
 }
 

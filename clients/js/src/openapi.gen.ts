@@ -799,6 +799,8 @@ export interface paths {
          *     The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn or has got
          *     a sales limit since the opening. Open a new checkout then.
          *
+         *     A checkout can start 50 attempts. After that, the response is 429 `rate-limited`. Cancel the checkout, and open another.
+         *
          *     Requires an API key with the `storefront` scope.
          */
         post: operations["StartPayment"];
