@@ -76,11 +76,15 @@ func (t Transaction) StoresPayments() bool {
 // pageSize is the number of rows per transaction in a long-running job.
 const pageSize = 100
 
+// pageBytes ends a page of large rows early. The row that reaches it is the last.
+const pageBytes = 4 << 20
+
 // table describes a table or subquery that can be scanned in key order.
 type table struct {
 	from    string
 	key     []string
 	columns string // must begin with the key columns
+	size    string // SQL expression for the bytes of a row; empty if all rows are small
 }
 
 var outboxTable = table{from: "cartd_ledger_outbox", key: []string{"subject", "type"}}
@@ -90,11 +94,23 @@ func (t table) with(columns string) table {
 	return t
 }
 
+// sized returns t for rows that may be large. size is an SQL expression for their bytes.
+func (t table) sized(size string) table {
+	t.size = size
+	return t
+}
+
 // scan reads a whole table in key order, and calls visit for each page.
 func (l *Ledger) scan(ctx context.Context, t table, visit func(page [][]any) error) error {
 	key, after, args := strings.Join(t.key, ", "), "TRUE", Args{}
 	for {
-		page, err := l.run(ctx, args, fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", t.columns, t.from, after, key, pageSize))
+		remaining := fmt.Sprintf("FROM %s WHERE %s ORDER BY %s", t.from, after, key)
+		limit, err := l.rowsInPage(ctx, args, t.size, remaining)
+		if err != nil {
+			return err
+		}
+
+		page, err := l.run(ctx, args, fmt.Sprintf("SELECT %s %s LIMIT %d", t.columns, remaining, limit))
 		if len(page) == 0 {
 			return err
 		}
@@ -106,4 +122,22 @@ func (l *Ledger) scan(ctx context.Context, t table, visit func(page [][]any) err
 			args[name] = page[len(page)-1][i]
 		}
 	}
+}
+
+// rowsInPage returns how many of the rows that the clauses select fit into a page. Both databases know the length of a value
+// without reading it.
+func (l *Ledger) rowsInPage(ctx context.Context, args Args, size, clauses string) (int, error) {
+	if size == "" {
+		return pageSize, nil
+	}
+
+	sizes, err := l.run(ctx, args, fmt.Sprintf("SELECT CAST(%s AS BIGINT) %s LIMIT %d", size, clauses, pageSize))
+	var total int64
+	for i, r := range sizes {
+		total += as[int64](r[0])
+		if total >= pageBytes {
+			return i + 1, nil
+		}
+	}
+	return pageSize, err
 }

@@ -17,6 +17,9 @@ import (
 // in that window again.
 const clearAgain = time.Hour
 
+// offerSize is the SQL for the bytes of a checkout's offer, which can be as large as its cart.
+const offerSize = "(SELECT length(goods) + coalesce(length(personal), 0)" + itsOffer + ")"
+
 // Joined summarizes the changes made by a join.
 type Joined struct {
 	Checkouts int           // checkouts that were missing from the ledger or in an earlier state
@@ -66,7 +69,7 @@ func (l *Ledger) Join(ctx context.Context, from *Ledger, report func(JoinProgres
 	if err := l.copy(ctx, from, cartsCopy, copied); err != nil {
 		return Joined{}, err
 	}
-	checkouts := table{"cartd_ledger_checkouts", []string{"id"}, rowColumns + ", digest"}
+	checkouts := table{from: "cartd_ledger_checkouts", key: []string{"id"}, columns: rowColumns + ", digest", size: offerSize}
 	err = from.scan(ctx, checkouts, func(page [][]any) error {
 		openings := make([]checkout.Opening, len(page))
 		for i, r := range page {
@@ -326,7 +329,7 @@ func (t *Transaction) addJoinedAttempts(row checkout.Row, s checkout.Sale) (chan
 // copyErasedAttempts joins the attempts whose checkouts an erasure has deleted from the other ledger. They have ended,
 // but may still be pending in l.
 func (l *Ledger) copyErasedAttempts(ctx context.Context, from *Ledger, read func(rows int)) error {
-	attempts := table{"cartd_ledger_payments", []string{"checkout"}, "checkout, " + packedAttempts + ", " + checkoutIsGone}
+	attempts := table{from: "cartd_ledger_payments", key: []string{"checkout"}, columns: "checkout, " + packedAttempts + ", " + checkoutIsGone}
 	return from.scan(ctx, attempts, func(page [][]any) error {
 		defer read(len(page))
 		var t Transaction
@@ -356,7 +359,7 @@ type tableCopy struct {
 }
 
 var cartsCopy = tableCopy{
-	table{"cartd_ledger_carts", []string{"cart"}, "cart, touched_at, abandoned_at, erased"},
+	table{from: "cartd_ledger_carts", key: []string{"cart"}, columns: "cart, touched_at, abandoned_at, erased"},
 	func(r []any) Args {
 		return Args{"cart": r[0], "now": r[1], "abandoned": as[int64](r[2]), "erased": asBool(r[3])}
 	},
@@ -370,27 +373,27 @@ var cartsCopy = tableCopy{
 var otherCopies = []tableCopy{
 	mergesCopy,
 	{
-		table{"cartd_ledger_openings", []string{"opening"}, "opening, checkout, created, opened_at"},
+		table{from: "cartd_ledger_openings", key: []string{"opening"}, columns: "opening, checkout, created, opened_at"},
 		func(r []any) Args { return Args{"key": r[0], "id": r[1], "created": asBool(r[2]), "now": r[3]} },
 		`INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
 		SELECT @key, id, @created, @now FROM cartd_ledger_checkouts WHERE id = @id ON CONFLICT DO NOTHING`,
 	},
 	{ // a cart's last sale number may outlive its checkout
-		table{"cartd_ledger_turns", []string{"cart", "turn"}, "cart, turn, checkout, sold_at"},
+		table{from: "cartd_ledger_turns", key: []string{"cart", "turn"}, columns: "cart, turn, checkout, sold_at"},
 		func(r []any) Args { return Args{"of": r[0], "turn": r[1], "id": r[2], "now": r[3]} },
 		`INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
 		SELECT @of, @turn, @id, @now WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING`,
 	},
 	{
-		table{"cartd_ledger_uncleared", []string{"id"}, "id, sold_at"},
+		table{from: "cartd_ledger_uncleared", key: []string{"id"}, columns: "id, sold_at"},
 		func(r []any) Args { return Args{"id": r[0], "now": r[1]} },
 		insertUncleared + "FROM cartd_ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
 	},
 	{
 		table{
-			"(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches",
-			[]string{"region"},
-			"region, through",
+			from:    "(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches",
+			key:     []string{"region"},
+			columns: "region, through",
 		},
 		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
 		advanceSearch,
@@ -401,7 +404,7 @@ var otherCopies = []tableCopy{
 		insertDeferred + "VALUES (@cart, @now) ON CONFLICT DO NOTHING",
 	},
 	{
-		outboxTable.with(eventColumns + ", customer, body"),
+		outboxTable.with(eventColumns + ", customer, body").sized("length(body)"),
 		func(r []any) Args {
 			return Args{
 				"subject": r[0], "type": r[1], "occurred": r[2], "cart": r[3], "tries": r[4], "failure": as[string](r[5]),

@@ -41,7 +41,7 @@ func (t *Transaction) addJoinedHolds(sales []checkout.Sale) {
 
 // copySoldHolds joins the holds of the other ledger's sales, which outlive their checkouts.
 func (l *Ledger) copySoldHolds(ctx context.Context, from *Ledger, read func(rows int)) error {
-	sold := table{"(SELECT * FROM cartd_ledger_holds WHERE sold) AS sold_holds", []string{"checkout", "hold"}, "checkout, hold, quantity"}
+	sold := table{from: "(SELECT * FROM cartd_ledger_holds WHERE sold) AS sold_holds", key: []string{"checkout", "hold"}, columns: "checkout, hold, quantity"}
 	return from.scan(ctx, sold, func(page [][]any) error {
 		defer read(len(page))
 		holds := make([]hold.Hold, len(page))

@@ -50,10 +50,10 @@ func (t *Transaction) addJoinedWatches(row checkout.Row) {
 // if l cannot store them, because nothing else would end their payments.
 func (l *Ledger) copyLiveWatches(ctx context.Context, from *Ledger, read func(rows int)) error {
 	live := table{
-		"(SELECT checkout, attempt, expires_at, erased, " + packedWatch + " AS packed, " + isOrphan + " AS orphan " +
+		from: "(SELECT checkout, attempt, expires_at, erased, " + packedWatch + " AS packed, " + isOrphan + " AS orphan " +
 			"FROM cartd_ledger_watches WHERE due_at IS NOT NULL) AS live",
-		[]string{"checkout", "attempt"},
-		"checkout, attempt, expires_at, erased, packed, orphan",
+		key:     []string{"checkout", "attempt"},
+		columns: "checkout, attempt, expires_at, erased, packed, orphan",
 	}
 	return from.scan(ctx, live, func(page [][]any) error {
 		defer read(len(page))

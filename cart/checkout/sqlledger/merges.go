@@ -22,7 +22,7 @@ const (
 
 // mergesCopy passes a merge's id as a cart, so that [Ledger.copy] applies its erasure.
 var mergesCopy = tableCopy{
-	table{mergesTable, []string{"id"}, mergeColumns},
+	table{from: mergesTable, key: []string{"id"}, columns: mergeColumns},
 	func(r []any) Args { return Args{"cart": r[0], "from": r[1], "into": r[2], "now": r[3]} },
 	insertMerge + "WHERE TRUE ON CONFLICT (id) DO UPDATE SET merged_at = @now WHERE " + mergesTable + ".merged_at < @now",
 }
