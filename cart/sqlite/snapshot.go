@@ -186,7 +186,7 @@ func (s *Store) roundLocked() error {
 }
 
 // pause sleeps for d, to leave the CPU and the disk to other work. It returns early if the journal is over its limit, the
-// store is closing, or a canceled call is waiting.
+// store is closing, or a call that cannot wait needs the round to end.
 func (s *Store) pause(d time.Duration) {
 	s.mu.Lock()
 	full := s.unsaved.bytes >= s.opts.JournalBytes
@@ -443,7 +443,10 @@ func (s *Store) coverLocked(end int64, size journalSize, left []rules.ID) error 
 	}, func() {
 		s.unsaved.batches -= size.batches
 		s.unsaved.bytes -= size.bytes
+
+		committedSince := s.unsaved.bytes
 		s.unsaved.add(batch)
+		s.carried = s.unsaved.bytes - committedSince
 	})
 	if err != nil {
 		return err

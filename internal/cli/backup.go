@@ -101,6 +101,7 @@ func backup(cmd *cobra.Command, p storeConfig, file string) (saved restore.Saved
 	if err != nil {
 		return saved, usageError{err}
 	}
+	defer limitHeapForCopying()()
 	saved, err = restore.Backup(cmd.Context(), from, file, commandLogger(cmd))
 	if err != nil {
 		return saved, err
@@ -168,6 +169,7 @@ func restoreCommand(environ []string) *cobra.Command {
 				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
 			}
 			log := commandLogger(cmd)
+			defer limitHeapForCopying()()
 			return restore.Run(cmd.Context(), args[0], into, cmd.OutOrStdout(), log)
 		},
 	}

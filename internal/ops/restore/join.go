@@ -39,7 +39,7 @@ type restoration struct {
 	movedAndErased map[rules.ID]rules.ID
 
 	batch []store.Change
-	size  int    // encoded size of the batch in bytes
+	size  int    // encoded bytes of the batch, and of the carts that it is joined into
 	buf   []byte // reusable buffer for an encoded state
 
 	read      int // carts read from the backup
@@ -102,7 +102,8 @@ func (r *restoration) restoreCart(ctx context.Context, id rules.ID) error {
 // changes.
 func (r *restoration) joinCart(ctx context.Context, id rules.ID, state *crdt.State) error {
 	joined, changed := state, true
-	switch existing, err := r.into.Load(ctx, id); {
+	existing, err := r.into.Load(ctx, id)
+	switch {
 	case err == nil && state.Erased && rules.Moved(existing):
 		r.movedAndErased[id], _ = rules.MergedInto(existing)
 		r.changed++
@@ -142,7 +143,11 @@ func (r *restoration) joinCart(ctx context.Context, id rules.ID, state *crdt.Sta
 		return nil
 	}
 	r.changed++
+
 	r.buf = crdt.AppendState(r.buf[:0], state)
+	if existing != nil { // the commit may read it again
+		r.buf = crdt.AppendState(r.buf, existing)
+	}
 	return r.add(ctx, store.Change{ID: id, State: state}, len(r.buf))
 }
 
@@ -206,7 +211,7 @@ func (r *restoration) commit(ctx context.Context) error {
 const (
 	cartsPerPage     = 1024
 	cartsPerCommit   = 256
-	bytesPerCommit   = 4 << 20
+	bytesPerCommit   = 2 << 20
 	commitAttempts   = 12
 	progressInterval = 10 * time.Second
 )

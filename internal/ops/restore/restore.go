@@ -53,6 +53,10 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 		source.Store = source.local
 		defer func() { err = errors.Join(err, source.Close()) }()
 	}
+	if err := source.unloadJournal(ctx); err != nil {
+		return err
+	}
+
 	begin := time.Now()
 	r := restoration{from: source.Store, into: target.Store, database: target.database, now: begin, log: log}
 	r.keys, err = into.customerKeys(ctx, from, source.database)

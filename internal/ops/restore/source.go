@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/internal/base/pg"
 )
 
@@ -64,6 +66,20 @@ func openBackup(ctx context.Context, from string, log *slog.Logger) (db openStor
 		return db, "", fmt.Errorf("open the source: %w", err)
 	}
 	return openStore{Store: s, database: s}, name, nil
+}
+
+// unloadJournal frees the memory of a backup's journal, by writing its changes to the temporary copy. If that has no space,
+// the changes just stay in memory.
+func (s openStore) unloadJournal(ctx context.Context) error {
+	if s.local == nil {
+		return nil
+	}
+
+	err := s.local.LimitBacklog(ctx, 0)
+	if errors.Is(err, store.ErrUnavailable) {
+		return nil
+	}
+	return err
 }
 
 // isDump reports whether a file starts like a custom-format archive of pg_dump.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
@@ -39,7 +38,7 @@ type openStore struct {
 // open opens the target's store for writing. name identifies it in messages.
 func (t Target) open(ctx context.Context, log *slog.Logger) (db openStore, name string, err error) {
 	if t.DatabaseURL == "" {
-		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log})
+		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log, JournalBytes: roundAfter})
 		if errors.Is(err, sqlite.ErrInUse) {
 			err = fmt.Errorf("a node is running; stop it first: %w", err)
 		}
@@ -73,26 +72,18 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 	return db, name, nil
 }
 
-// throttledStore is a SQLite store whose commits wait while the journal exceeds maxJournal. This bounds memory use,
-// because changes stay in memory until they are in a snapshot.
+// A change stays in memory until it is in a snapshot, at up to ten times its size in the journal.
+const (
+	roundAfter = 4 << 20        // the journal size at which a snapshot round starts
+	maxBacklog = 2 * roundAfter // leaves room for the commits during a round
+)
+
+// throttledStore is a SQLite store whose commits wait for the snapshots, which bounds its memory.
 type throttledStore struct{ *sqlite.Store }
 
-func (p *throttledStore) Commit(ctx context.Context, changes []store.Change) error {
-	ticker := time.NewTicker(journalTick)
-	defer ticker.Stop()
-	for p.Stats().JournalBytes > maxJournal {
-		select {
-		case <-ticker.C:
-		case <-p.Failed():
-			return p.Err()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+func (s *throttledStore) Commit(ctx context.Context, changes []store.Change) error {
+	if err := s.LimitBacklog(ctx, maxBacklog); err != nil {
+		return err
 	}
-	return p.Store.Commit(ctx, changes)
+	return s.Store.Commit(ctx, changes)
 }
-
-const (
-	maxJournal  = 64 << 20 // bytes
-	journalTick = 10 * time.Millisecond
-)
