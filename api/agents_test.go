@@ -184,11 +184,23 @@ func TestAgentCatalog(t *testing.T) {
 		{"search", `{"query":"` + strings.Repeat("x ", 11) + `"}`},
 		{"search", `{"pagination":{"cursor":"-1"}}`},
 		{"search", `{"pagination":{"limit":0}}`},
-		{"lookup", `{"ids":[` + strings.Repeat(`"a",`, 100) + `"a"]}`},
+		{"lookup", `{"ids":[]}`},
 		{"product", `{}`},
 	} {
 		call(c[0], c[1]).want(http.StatusBadRequest)
 	}
+}
+
+func TestAgentLookup(t *testing.T) {
+	m := openTeaShop(t)
+	lookup := func(body string) response { return m.raw("POST", ucpBase+"/catalog/lookup", body) }
+	mugs := func(n int) string { return `{"ids":[` + strings.Repeat(`"mug",`, n-1) + `"mug"]}` }
+
+	lookup(`{"ids":["mug","tea"," mug","mug"]}`).
+		wantContains(`"inputs":[{"id":"mug","match":"exact"},{"id":" mug","match":"exact"}]`, `"inputs":[{"id":"tea","match":"exact"}]`)
+	lookup(mugs(100)).want(http.StatusOK)
+	lookup(mugs(101)).want(http.StatusBadRequest).wantContains(`"code":"request_too_large"`)
+	m.tool("lookup_catalog", `"catalog":`+mugs(101), "").want(http.StatusOK).wantContains(`"code":-32602`, `"code":"request_too_large"`)
 }
 
 func TestAgentCallsAreForwarded(t *testing.T) {

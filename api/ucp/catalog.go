@@ -3,6 +3,8 @@ package ucp
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -87,13 +89,31 @@ func (s *Service) lookup(ctx context.Context, call *Call) (any, error) {
 	if err := decode(call.Body, &q); err != nil {
 		return nil, err
 	}
-	if len(q.IDs) == 0 || len(q.IDs) > maxIDs {
+	if len(q.IDs) == 0 {
 		return nil, invalid("the field ids must have 1 to %d ids", maxIDs)
 	}
-	addInputs := func(variant object, id string) { variant["inputs"] = []object{{"id": id, "match": "exact"}} }
+	if len(q.IDs) > maxIDs {
+		return nil, &Failure{http.StatusBadRequest, codeTooLarge, fmt.Sprintf("A lookup takes at most %d ids. Split it up.", maxIDs)}
+	}
+
+	inputs := inputsBySKU(q.IDs)
+	addInputs := func(variant object, sku string) { variant["inputs"] = inputs[sku] }
 	response := q.response(call)
 	response["products"] = s.products(ctx, s.catalog(), s.currencyFor(q.Context), q.IDs, addInputs)
 	return response, nil
+}
+
+// inputsBySKU returns one entry for each distinct id, under the SKU that the id spells.
+func inputsBySKU(ids []string) map[string][]object {
+	inputs := make(map[string][]object)
+	for i, id := range ids {
+		if slices.Contains(ids[:i], id) {
+			continue
+		}
+		sku := rules.CanonicalSKU(id)
+		inputs[sku] = append(inputs[sku], object{"id": id, "match": "exact"})
+	}
+	return inputs
 }
 
 func (s *Service) product(ctx context.Context, call *Call) (any, error) {
@@ -114,7 +134,7 @@ func (s *Service) product(ctx context.Context, call *Call) (any, error) {
 }
 
 // products returns the listed products among ids, each once. If extend is not nil, it is called with the variant of each.
-func (s *Service) products(ctx context.Context, c *rules.Catalogue, currency string, ids []string, extend func(variant object, id string)) []object {
+func (s *Service) products(ctx context.Context, c *rules.Catalogue, currency string, ids []string, extend func(variant object, sku string)) []object {
 	products := []object{}
 	var skus []string
 	var variants []object
@@ -127,7 +147,7 @@ func (s *Service) products(ctx context.Context, c *rules.Catalogue, currency str
 		}
 		product, variant := s.describe(sku, d)
 		if extend != nil {
-			extend(variant, id)
+			extend(variant, sku)
 		}
 		products = append(products, product)
 		variants = append(variants, variant)

@@ -19,6 +19,7 @@ type Failure struct {
 const (
 	codeInvalidProfile = "invalid_profile_url"
 	codeInvalidRequest = "invalid_request"
+	codeTooLarge       = "request_too_large"
 )
 
 func invalidRequest(content string) *Failure {
@@ -35,6 +36,8 @@ func FailureOf(status int, name, detail string) *Failure {
 	}
 	return &Failure{status, strings.ReplaceAll(name, "-", "_"), detail}
 }
+
+func (f *Failure) Error() string { return f.Content }
 
 // JSON returns the body of the REST response for f.
 func (f *Failure) JSON() []byte { return encode(f) }

@@ -28,8 +28,8 @@ type rpcRequest struct {
 	Params  json.RawMessage `json:"params"`
 }
 
-// Runner runs a call as if it had come over REST, and returns the body of the response.
-type Runner func(*Call) ([]byte, *Failure)
+// Runner runs a call as if it had come over REST, and returns the response. From status 400 on, its body is a [Failure].
+type Runner func(*Call) (status int, body []byte)
 
 // ServeMCP handles one message of MCP's streamable HTTP transport, and returns the status and the body of the response. It keeps
 // no session. The official Go SDK does not fit, because it rejects clients that skip initialize or accept only JSON.
@@ -111,7 +111,14 @@ func (s *Service) callTool(release string, params json.RawMessage, run Runner) (
 	case o.argument != "" && call.Body == nil:
 		return nil, invalidRequest("The argument " + o.argument + " is required.")
 	}
-	return run(call)
+
+	status, body := run(call)
+	if status >= http.StatusBadRequest {
+		failure := &Failure{Status: status}
+		_ = json.Unmarshal(body, failure) // the status says enough without a code
+		return nil, failure
+	}
+	return body, nil
 }
 
 // RPC returns the status and the body of the JSON-RPC response for f. id is nil if the request was not read.
@@ -119,7 +126,7 @@ func (f *Failure) RPC(id json.RawMessage) (status int, body []byte) {
 	switch {
 	case f.Code == codeInvalidProfile:
 		return rpcError(id, f.Status, rpcDiscoveryError, f)
-	case f.Code == codeInvalidRequest && id != nil:
+	case f.Code == codeInvalidRequest && id != nil, f.Code == codeTooLarge:
 		return rpcError(id, http.StatusOK, rpcInvalidParams, f)
 	case f.Status == http.StatusInternalServerError:
 		return rpcError(id, f.Status, rpcInternalError, f)

@@ -68,10 +68,13 @@ type Call struct {
 }
 
 // Do runs a call that has passed [Call.Check], and returns the status and the JSON of its REST response. An outcome such as an
-// unknown cart is a response, and not an error.
+// unknown cart or a [Failure] is a response, and not an error.
 func (s *Service) Do(ctx context.Context, c *Call) (status int, body []byte, err error) {
 	status = http.StatusOK
 	result, err := c.Operation.run(s, ctx, c)
+	if failure, ok := errors.AsType[*Failure](err); ok {
+		return failure.Status, failure.JSON(), nil
+	}
 	switch refused, ok := errors.AsType[refusal](err); {
 	case ok:
 		result = refused.response(c)
