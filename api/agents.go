@@ -115,7 +115,7 @@ func (h *agentHandler) serveMCP(w http.ResponseWriter, r *http.Request) {
 		h.server.fail(w, r, err)
 		return
 	}
-	status, body := h.server.agents.ServeMCP(releaseOf(r), message, func(call *ucp.Call) (int, []byte) {
+	status, body := h.server.agents.ServeMCP(releaseOf(r), r.Header, message, func(call *ucp.Call) (int, []byte) {
 		rest := restRequest(w, r, call)
 		rest.Body, rest.ContentLength = io.NopCloser(bytes.NewReader(call.Body)), int64(len(call.Body))
 		status, body := exchangeOf(w).capture(h.guarded[call.Operation], rest)

@@ -152,10 +152,12 @@ func TestMCPMessages(t *testing.T) {
 	}{
 		{`"id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18"}`, 200, `"protocolVersion":"2025-06-18"`},
 		{`"id":1,"method":"initialize","params":{"protocolVersion":"2030-01-01"}`, 200, `"protocolVersion":"2025-11-25"`},
+		{`"id":1,"method":"initialize","params":{"protocolVersion":"2025-03-26"}`, 200, `"protocolVersion":"2025-11-25"`}, // it has batches
 		{`"id":"a","method":"ping"`, 200, `{"id":"a","jsonrpc":"2.0","result":{}}`},
 		{`"method":"notifications/initialized"`, 202, ""},
 		{`"id":1,"method":"tools/list"`, 200, `"name":"get_product"`},
-		{`"id":1,"method":"server/discover"`, 200, `"code":-32601`},
+		{`"id":1,"method":"prompts/list"`, 200, `"code":-32601`},
+		{`"id":1,"method":"server/discover"`, 400, `"code":-32602`},
 		{`"id":1,"method":"tools/call","params":{"name":"get_cart","arguments":{"id":"x"}}`, 400, `"code":-32001`},
 		{`"id":`, 400, `"code":-32700`},
 	} {

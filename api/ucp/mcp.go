@@ -6,8 +6,14 @@ import (
 	"slices"
 )
 
-// mcpVersions lists the supported versions of MCP, newest last.
-var mcpVersions = []string{"2025-03-26", "2025-06-18", "2025-11-25"}
+// handshakeVersions lists the supported versions of MCP that a client selects with initialize, newest first. Version 2025-03-26
+// is missing because it requires batches, in which many calls would count as one against the limit of an address.
+var handshakeVersions = []string{"2025-11-25", "2025-06-18"}
+
+var (
+	serverInfo         = object{"name": "cartd", "version": "1"}
+	serverCapabilities = object{"tools": object{}}
+)
 
 // The error codes of JSON-RPC, and those that UCP adds.
 const (
@@ -26,58 +32,76 @@ type rpcRequest struct {
 	ID      json.RawMessage `json:"id"`
 	Method  string          `json:"method"`
 	Params  json.RawMessage `json:"params"`
+
+	header http.Header // of the HTTP request
 }
+
+// rpcError is the member error of a JSON-RPC response.
+type rpcError struct {
+	Code    int    `json:"code"`
+	Data    any    `json:"data"`
+	Message string `json:"message"`
+}
+
+var unknownMethod = errorOf(rpcUnknownMethod, invalidRequest("The method is not supported."))
 
 // Runner runs a call as if it had come over REST, and returns the response. From status 400 on, its body is a [Failure].
 type Runner func(*Call) (status int, body []byte)
 
 // ServeMCP handles one message of MCP's streamable HTTP transport, and returns the status and the body of the response. It keeps
 // no session. The official Go SDK does not fit, because it rejects clients that skip initialize or accept only JSON.
-func (s *Service) ServeMCP(release string, body []byte, run Runner) (status int, response []byte) {
-	var q rpcRequest
-	switch err := json.Unmarshal(body, &q); {
+func (s *Service) ServeMCP(release string, header http.Header, body []byte, run Runner) (status int, response []byte) {
+	q := &rpcRequest{header: header}
+	switch err := json.Unmarshal(body, q); {
 	case !json.Valid(body):
-		return rpcError(nil, http.StatusBadRequest, rpcParseError, invalidRequest("The body is not JSON."))
+		return http.StatusBadRequest, errorOf(rpcParseError, invalidRequest("The body is not JSON.")).response(nil)
 	case err != nil || q.Version != "2.0":
-		return rpcError(nil, http.StatusBadRequest, rpcInvalidRequest, invalidRequest("The body must be one message of JSON-RPC 2.0."))
+		return http.StatusBadRequest, errorOf(rpcInvalidRequest, invalidRequest("The body must be one message of JSON-RPC 2.0.")).response(nil)
 	case q.ID == nil || q.Method == "":
 		return http.StatusAccepted, nil
+	case q.isStateless():
+		return s.serveStateless(release, q, run)
 	}
-	var result any
+
+	var result object
 	switch q.Method {
 	case "initialize":
 		result = initialize(q.Params)
 	case "ping":
 		result = object{}
 	case "tools/list":
-		var tools []object
-		for _, o := range s.Operations() {
-			tools = append(tools, o.definition())
-		}
-		result = object{"tools": tools}
+		result = s.listTools()
 	case "tools/call":
-		content, failure := s.callTool(release, q.Params, run)
+		var failure *Failure
+		result, failure = s.callTool(release, q.Params, run)
 		if failure != nil {
 			return failure.RPC(q.ID)
 		}
-		result = object{"structuredContent": json.RawMessage(content), "content": []object{{"type": "text", "text": string(content)}}}
 	default:
-		return rpcError(q.ID, http.StatusOK, rpcUnknownMethod, invalidRequest("The method is not supported."))
+		return http.StatusOK, unknownMethod.response(q.ID)
 	}
-	return http.StatusOK, encode(object{"jsonrpc": "2.0", "id": q.ID, "result": result})
+	return http.StatusOK, rpcResult(q.ID, result)
 }
 
 func initialize(params json.RawMessage) object {
 	var p struct {
 		Version string `json:"protocolVersion"`
 	}
-	if json.Unmarshal(params, &p) != nil || !slices.Contains(mcpVersions, p.Version) {
-		p.Version = mcpVersions[len(mcpVersions)-1]
+	if json.Unmarshal(params, &p) != nil || !slices.Contains(handshakeVersions, p.Version) {
+		p.Version = handshakeVersions[0]
 	}
-	return object{"protocolVersion": p.Version, "capabilities": object{"tools": object{}}, "serverInfo": object{"name": "cartd", "version": "1"}}
+	return object{"protocolVersion": p.Version, "capabilities": serverCapabilities, "serverInfo": serverInfo}
 }
 
-func (s *Service) callTool(release string, params json.RawMessage, run Runner) ([]byte, *Failure) {
+func (s *Service) listTools() object {
+	var tools []object
+	for _, o := range s.Operations() {
+		tools = append(tools, o.definition())
+	}
+	return object{"tools": tools}
+}
+
+func (s *Service) callTool(release string, params json.RawMessage, run Runner) (object, *Failure) {
 	var p struct {
 		Name      string `json:"name"`
 		Arguments struct {
@@ -118,22 +142,30 @@ func (s *Service) callTool(release string, params json.RawMessage, run Runner) (
 		_ = json.Unmarshal(body, failure) // the status says enough without a code
 		return nil, failure
 	}
-	return body, nil
+	return object{"structuredContent": json.RawMessage(body), "content": []object{{"type": "text", "text": string(body)}}}, nil
 }
 
 // RPC returns the status and the body of the JSON-RPC response for f. id is nil if the request was not read.
 func (f *Failure) RPC(id json.RawMessage) (status int, body []byte) {
 	switch {
 	case f.Code == codeInvalidProfile:
-		return rpcError(id, f.Status, rpcDiscoveryError, f)
+		return f.Status, errorOf(rpcDiscoveryError, f).response(id)
 	case f.Code == codeInvalidRequest && id != nil, f.Code == codeTooLarge:
-		return rpcError(id, http.StatusOK, rpcInvalidParams, f)
+		return http.StatusOK, errorOf(rpcInvalidParams, f).response(id)
 	case f.Status == http.StatusInternalServerError:
-		return rpcError(id, f.Status, rpcInternalError, f)
+		return f.Status, errorOf(rpcInternalError, f).response(id)
 	}
-	return rpcError(id, f.Status, rpcProtocolError, f)
+	return f.Status, errorOf(rpcProtocolError, f).response(id)
 }
 
-func rpcError(id json.RawMessage, status, code int, f *Failure) (int, []byte) {
-	return status, encode(object{"jsonrpc": "2.0", "id": id, "error": object{"code": code, "message": f.Content, "data": f}})
+func errorOf(code int, f *Failure) *rpcError {
+	return &rpcError{Code: code, Data: f, Message: f.Content}
+}
+
+func (e *rpcError) response(id json.RawMessage) []byte {
+	return encode(object{"jsonrpc": "2.0", "id": id, "error": e})
+}
+
+func rpcResult(id json.RawMessage, result object) []byte {
+	return encode(object{"jsonrpc": "2.0", "id": id, "result": result})
 }

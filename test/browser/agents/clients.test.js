@@ -4,8 +4,9 @@ import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Client } from '@modelcontextprotocol/sdk/client/index.js';
-import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
+import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
+import { Client as ClientV1 } from '@modelcontextprotocol/sdk/client/index.js';
+import { StreamableHTTPClientTransport as TransportV1 } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import { expectLines, linesOf, quantitiesOf, serveCartPage } from '../agent-shop.js';
 import { inBrowser, server } from '../harness.js';
 import { payments } from '../pay-shop.js';
@@ -31,13 +32,22 @@ async function shopifyClient(release) {
   };
 }
 
-/** Sends each call to the next node. */
-function mcpClient(release) {
+const clientInfo = { name: 'test', version: '1' };
+
+const negotiating = (mode) => () => [new Client(clientInfo, { versionNegotiation: { mode } }), StreamableHTTPClientTransport];
+
+/**
+ * Returns an agent that sends each call to the next node. `create` returns a client and the class of its transport, and
+ * `version` is the version of MCP that they must agree on.
+ */
+const mcpClient = (create, version) => (release) => {
   let calls = 0;
   const call = async (name, rest) => {
-    const client = new Client({ name: 'test', version: '1' });
-    await client.connect(new StreamableHTTPClientTransport(new URL(`${nodes[calls++ % nodes.length]}/ucp/${release}/mcp`)));
+    const [client, Transport] = create();
+    const transport = new Transport(new URL(`${nodes[calls++ % nodes.length]}/ucp/${release}/mcp`));
+    await client.connect(transport);
     try {
+      assert.equal(transport.protocolVersion, version);
       assert.ok((await client.listTools()).tools.some((tool) => tool.name === name));
       return (await client.callTool({ name, arguments: { meta: { 'ucp-agent': { profile } }, ...rest } })).structuredContent;
     } finally {
@@ -49,11 +59,19 @@ function mcpClient(release) {
     create: (cart) => call('create_cart', { cart }),
     update: (id, cart) => call('update_cart', { id, cart }),
   };
-}
+};
 
-for (const connect of [shopifyClient, mcpClient]) {
+const agents = {
+  "Shopify's client": shopifyClient,
+  "version 1 of MCP's client": mcpClient(() => [new ClientV1(clientInfo), TransportV1], '2025-11-25'),
+  "MCP's client": mcpClient(() => [new Client(clientInfo), StreamableHTTPClientTransport], '2025-11-25'),
+  "MCP's client in automatic mode": mcpClient(negotiating('auto'), '2026-07-28'),
+  "MCP's client pinned to 2026-07-28": mcpClient(negotiating({ pin: '2026-07-28' }), '2026-07-28'),
+};
+
+for (const [name, connect] of Object.entries(agents)) {
   for (const release of ['2026-08-25', '2026-04-08']) {
-    inBrowser(`${connect.name} shops with a person under ${release}`, desktop, async (page) => {
+    inBrowser(`${name} shops with a person under ${release}`, desktop, async (page) => {
       serveCartPage();
       const agent = await connect(release);
       const { products } = await agent.search('stoneware');
