@@ -94,7 +94,7 @@ func TestRestoreKeepsLittleInMemory(t *testing.T) {
 		limitMiB int64
 	}{
 		"many carts":  {copies{count: 20_000, encoded: cartWith(1, 20, 24)}, 48},
-		"large carts": {copies{count: 40, encoded: cartWith(1, 2000, 500)}, 24},
+		"large carts": {copies{count: 40, encoded: cartWith(1, 2000, 500)}, 48}, // a round also holds their encodings
 		"short lines": {copies{count: 600, encoded: cartWith(1, 2000, 0)}, 128}, // they grow the most when they are decoded
 	}
 
@@ -113,6 +113,7 @@ func TestRestoreKeepsLittleInMemory(t *testing.T) {
 				}
 				restoreAll(t, shape.from, into)
 
+				t.Logf("peak: %d MiB", peak>>20)
 				if peak > shape.limitMiB<<20 {
 					t.Errorf("the restore kept %d MiB, want at most %d", peak>>20, shape.limitMiB)
 				}
