@@ -57,7 +57,7 @@ type Head struct {
 	CreatedAt   time.Time
 	ExpiresAt   time.Time
 	CompletedAt time.Time // zero unless the checkout is completed
-	Attempts    Attempts  // set only by a [PaymentLedger]
+	Attempts    Attempts
 	// Processing means that the shop's payment endpoint has answered "processing" for the latest attempt, and that the attempt still has
 	// its reservation. It then stays pending for 30 days after the expiry, instead of [LatePayment].
 	Processing bool `json:",omitempty"`

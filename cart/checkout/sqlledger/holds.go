@@ -94,7 +94,7 @@ func (t *Transaction) addHoldRelease(ids ...checkout.ID) {
 }
 
 // purgeHolds settles up to limit pending holds that have lost their reservation, and reports whether more may remain. Either
-// the period for late payments has ended, or a node that does not know holds has ended the attempt or completed the checkout.
+// the period for late payments has ended, or a node without access to their tables has ended the attempt or completed the checkout.
 func (l *Ledger) purgeHolds(ctx context.Context, limit int) (more bool, err error) {
 	stale, err := l.run(ctx, Args{"limit": int64(limit)}, "SELECT checkout FROM cartd_ledger_holds WHERE "+isUnreserved+" LIMIT @limit")
 	if len(stale) == 0 {
