@@ -4,10 +4,16 @@ import { randomUUID } from 'node:crypto';
 import { server } from './harness.js';
 import { button, expectTotal, field, orderOf, query } from './static.js';
 
+/** Replaces a field's text by typing. In Firefox, Playwright's `fill` sets it by script, so leaving the field fires no `change`. */
+async function type(/** @type {import('playwright-core').Locator} */ input, /** @type {string} */ text) {
+  await input.selectText();
+  await input.pressSequentially(text);
+}
+
 async function fillAddress(group, { country, name, line1, postal_code, city }) {
   await group.getByRole('combobox', { name: 'Land' }).selectOption(country);
   const values = { 'Vor- und Nachname': name, 'Straße und Hausnummer': line1, Postleitzahl: postal_code, Ort: city };
-  for (const [label, value] of Object.entries(values)) await field(group, label).fill(value);
+  for (const [label, value] of Object.entries(values)) await type(field(group, label), value);
   await field(group, 'Ort').press('Tab');
 }
 
@@ -36,7 +42,7 @@ export async function orderInGerman(page, look) {
   await button(page, 'Artikel im Warenkorb: 1').click();
   await expectTotal(page, '14,00');
   await button(page, 'Zur Kasse').click();
-  await field(page, 'E-Mail').fill(email);
+  await type(field(page, 'E-Mail'), email);
   await fillAddress(page.getByRole('group', { name: 'Ihre Angaben' }), shipping);
   await page.getByRole('checkbox', { name: 'Abweichende Rechnungsadresse' }).check();
   await fillAddress(page.getByRole('group', { name: 'Rechnungsadresse' }), billing);
