@@ -55,8 +55,6 @@ var (
 	EmailHashes = Carts.Additions[2]
 	// Payments is the addition without which no payment attempt can start.
 	Payments = Ledger.Additions[1]
-	// ListIndexes is the addition without which some lists of checkouts read the whole table.
-	ListIndexes = Ledger.Additions[2]
 	// Watches is the addition without which no payment can start through the shop's payment endpoint.
 	Watches = Ledger.Additions[9]
 )
