@@ -1,8 +1,6 @@
 // Package crdt implements delta-state CRDTs (conflict-free replicated data types). Replicas change a [State]
 // concurrently, without coordination, and converge once they have received the same events.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // The package does no I/O and reads no clock; callers pass in timestamps and replica ids. A State combines these
 // lattices:
 //

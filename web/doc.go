@@ -1,8 +1,6 @@
 // Package web serves the web UI of a node or of the demo. Browsers run the files in static directly, without a build
 // step.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // [Handler] serves index.html for the path of every view. Its meta tags say whether it belongs to a node or to the
 // demo. All asset paths contain one content hash, so browsers can cache them forever. The entry point, app.js or
 // demo.js, renders the view for the current URL. Views are functions of signals, and render again when a signal

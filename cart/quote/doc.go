@@ -1,7 +1,5 @@
 // Package quote brings a cart's prices up to date, and computes its total with the shop's adjustments.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // [Service.Quote] serves the cart page. It compares the cart with the catalog, writes the prices, titles and images that
 // differ, and asks the [Shop] for discounts, shipping and tax. If the shop does not respond, the quote has no total.
 //

@@ -2,8 +2,6 @@
 // what to send, keep and repair, and with which peers. A [Core] takes frames, ticks and membership changes as input,
 // and produces frames and calls to [Carts]. It treats payloads as opaque bytes, keyed by cart id.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // The package does no I/O and starts no goroutines. Its only clocks and randomness come from [CoreOptions]. Package
 // gossip can therefore drive it over a network, while the simulation drives the same code deterministically from a
 // seed.

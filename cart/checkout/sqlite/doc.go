@@ -1,7 +1,5 @@
 // Package sqlite stores the checkout ledger of a standalone node in the file ledger.db in its data directory.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // Transactions run one at a time on a single connection, and each is synced before it returns. Remnants of erased data
 // in the file's free space are zeroed every 15 minutes and when the ledger is closed. [Backup] adds the ledger's tables
 // to a backup of the carts.

@@ -1,8 +1,6 @@
 // Package sqlledger implements checkout.Ledger and its webhook outbox in SQL. Use package checkout/sqlite or
 // checkout/postgres to open one.
 //
-// This package keeps its exported names, and rarely gains any. New code goes into internal packages.
-//
 // No statement of a transaction needs the result of another, because each carries its own condition. A [Database] can
 // therefore send them all at once, and no lock is held across a network round trip.
 //
