@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"cartd/api/client"
 )
 
 func TestCartsListReportsIncompleteList(t *testing.T) {
@@ -41,14 +39,6 @@ func TestOutputEscapesControlCharacters(t *testing.T) {
 	var back string
 	if err := errors.Join(printJSON(&out, encoded, " "), json.Unmarshal([]byte(out.String()), &back)); err != nil || back != text || strings.ContainsAny(out.String(), "\u009b\u202e") {
 		t.Errorf("%q: %v", &out, err)
-	}
-}
-
-func TestInMajorUnits(t *testing.T) {
-	for currency, want := range map[string]string{"EUR": "0.05 EUR", "JPY": "5 JPY", "KWD": "0.005 KWD"} {
-		if got := inMajorUnits(client.Money{Amount: 5, Currency: currency}); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
 	}
 }
 

@@ -62,7 +62,7 @@ func printCartRow(w io.Writer, c *client.Cart, first bool) error {
 		fmt.Fprintf(w, row, "CART", "STATE", "UPDATED (UTC)", "LINES", "UNITS", "SUBTOTAL", "CUSTOMER")
 	}
 	_, err := fmt.Fprintf(w, row, c.ID, c.State, c.UpdatedAt.UTC().Format(time.DateTime), len(c.LineItems), c.TotalQuantity,
-		inMajorUnits(c.Subtotal), customerCell(c.CustomerID, c.Email))
+		c.Subtotal.String(), customerCell(c.CustomerID, c.Email))
 	return err
 }
 
@@ -165,7 +165,7 @@ func printCartFacts(w io.Writer, c *client.Cart) {
 	printFact(w, "note", orEmpty(c.Note))
 	printFact(w, "codes", strings.Join(c.DiscountCodes, ", "))
 	printFact(w, "units", fmt.Sprint(c.TotalQuantity))
-	printFact(w, "subtotal", inMajorUnits(c.Subtotal))
+	printFact(w, "subtotal", c.Subtotal.String())
 	printFact(w, "updated", inUTC(c.UpdatedAt))
 	printFact(w, "expires", inUTC(c.ExpiresAt))
 	printFact(w, "warnings", strings.Join(c.Warnings, "; "))
@@ -187,7 +187,7 @@ func lineDetails(line client.LineItem) (text string) {
 		text += "  " + *line.Title
 	}
 	if line.UnitPrice != nil {
-		text += "  at " + inMajorUnits(*line.UnitPrice)
+		text += "  at " + line.UnitPrice.String()
 	}
 	return text
 }

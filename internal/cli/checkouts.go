@@ -117,7 +117,7 @@ func printCheckoutRow(w io.Writer, c *client.Checkout, first bool) error {
 	}
 	total, payment := "-", "-"
 	if c.Total != nil {
-		total = inMajorUnits(*c.Total)
+		total = c.Total.String()
 	}
 	if c.Payment != nil {
 		payment = string(c.Payment.State)
@@ -142,7 +142,7 @@ func printCheckoutRecord(w io.Writer, c *client.Checkout, first bool) error {
 	}
 	var total, attempt string
 	if c.Total != nil {
-		total = decimalAmount(c.Total.Amount, currency)
+		total = c.Total.Decimal()
 	}
 	payment := orEmpty(c.Payment)
 	if c.Payment != nil {
@@ -159,13 +159,13 @@ func printCheckoutRecord(w io.Writer, c *client.Checkout, first bool) error {
 		{"opened_utc", timeCell(&c.CreatedAt)},
 		{"completed_utc", timeCell(c.CompletedAt)},
 		{"currency", textCell(currency)},
-		{"subtotal", decimalAmount(c.Subtotal.Amount, currency)},
-		{"discount", decimalAmount(added[client.AdjustmentTypeDiscount], currency)},
-		{"shipping", decimalAmount(added[client.AdjustmentTypeShipping], currency)},
-		{"tax", decimalAmount(added[client.AdjustmentTypeTax], currency)},
-		{"fee", decimalAmount(added[client.AdjustmentTypeFee], currency)},
+		{"subtotal", c.Subtotal.Decimal()},
+		{"discount", client.Money{Amount: added[client.AdjustmentTypeDiscount], Currency: currency}.Decimal()},
+		{"shipping", client.Money{Amount: added[client.AdjustmentTypeShipping], Currency: currency}.Decimal()},
+		{"tax", client.Money{Amount: added[client.AdjustmentTypeTax], Currency: currency}.Decimal()},
+		{"fee", client.Money{Amount: added[client.AdjustmentTypeFee], Currency: currency}.Decimal()},
 		{"total", total},
-		{"included_tax", decimalAmount(includedTax, currency)},
+		{"included_tax", client.Money{Amount: includedTax, Currency: currency}.Decimal()},
 		{"payment_attempt", attempt},
 		{"payment_state", textCell(string(payment.State))},
 		{"payment_reference", textCell(orEmpty(payment.Reference))},
@@ -293,7 +293,7 @@ func printReceipt(w io.Writer, c *client.Checkout) {
 	row := func(amount *client.Money, text string) {
 		cell := "-"
 		if amount != nil {
-			cell = inMajorUnits(*amount)
+			cell = amount.String()
 		}
 		fmt.Fprintf(w, "%14s  %s\n", cell, printable(text))
 	}

@@ -14,10 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"cartd/api/client"
-	"cartd/cart/rules"
-	"cartd/internal/base/fixedpoint"
 )
 
 const pageSize = 100
@@ -121,15 +117,4 @@ func customerCell(id, email *string) string {
 		customer += " <" + *email + ">"
 	}
 	return printable(customer)
-}
-
-// inMajorUnits formats an amount with its currency. For example, 1250 cents becomes "12.50 EUR".
-func inMajorUnits(m client.Money) string {
-	return decimalAmount(m.Amount, m.Currency) + " " + m.Currency
-}
-
-// decimalAmount converts an amount from the currency's minor unit to its major unit.
-func decimalAmount(amount int64, currency string) string {
-	decimals, _ := rules.Decimals(currency)
-	return fixedpoint.Format(amount, decimals)
 }
