@@ -71,7 +71,7 @@ func TestEmailsOfOlderReleases(t *testing.T) {
 	wantFound(t, s, "ada@shop.example", labelsPerStep+1)
 	closeStore(t, s)
 
-	// 0.3.0 changes the address after a rollback.
+	// A row that 0.3.0 stored can have the hash of an earlier address.
 	encoded := crdt.AppendState(nil, b.setEmail(t, "eve@shop.example").State)
 	execute(t, dir, "UPDATE carts SET state = $1, checksum = $2, labelled = $2 WHERE id = $3",
 		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])

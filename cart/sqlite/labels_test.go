@@ -53,8 +53,7 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	})
 }
 
-// TestRowsOfTheFirstRelease checks that 0.1.0's rows are listed after an upgrade, and after a temporary
-// downgrade.
+// TestRowsOfTheFirstRelease checks that 0.1.0's rows are listed, also if it has overwritten rows that had labels.
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	const carts = 2 * labelsPerStep

@@ -16,7 +16,7 @@ func (r *Recorder) Replicator(node string, next *replication.Core) cart.Replicat
 }
 
 type replicator struct {
-	*replication.Core // the concrete type, because an interface would hide the optional methods that the service looks for
+	*replication.Core
 
 	recorder *Recorder
 	node     string
