@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"cartd/cart"
+	"cartd/internal/base/wire"
 )
 
 const (
@@ -43,6 +46,12 @@ func TestStatelessMCP(t *testing.T) {
 	for _, method := range []string{"initialize", "ping", "subscriptions/listen"} {
 		m.stateless(method, statelessMeta).want(http.StatusNotFound).wantContains(`"code":-32601`, `"id":7`)
 	}
+}
+
+func TestStatelessMCPWaitsForAllNodes(t *testing.T) {
+	m := openTeaShop(t, func(_ *Options, o *cart.Options) { o.Wire = func() uint64 { return wire.StatelessMCP - 1 } })
+	m.stateless("server/discover", statelessMeta).want(http.StatusOK).wantContains(`"code":-32601`)
+	m.stateless("tools/list", statelessMeta).want(http.StatusOK).wantContains(`"resultType":"complete"`)
 }
 
 func TestStatelessMCPChecksMetadata(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"cartd/internal/base/wire"
 )
 
 // statelessVersion is the version of MCP that has no initialize. Each request names the version in its _meta instead, and repeats
@@ -59,6 +61,10 @@ func (q *rpcRequest) isStateless() bool {
 
 // serveStateless is [Service.ServeMCP] for a stateless request.
 func (s *Service) serveStateless(release string, q *rpcRequest, run Runner) (status int, response []byte) {
+	// The client's next request may reach a node of 0.11.0, whose response it would reject. This error makes it call initialize.
+	if q.Method == "server/discover" && !s.carts.AllKnow(wire.StatelessMCP) {
+		return http.StatusOK, unknownMethod.response(q.ID)
+	}
 	if rejection := q.checkStateless(); rejection != nil {
 		return http.StatusBadRequest, rejection.response(q.ID)
 	}
