@@ -394,7 +394,7 @@ func (all *findings) upgrade(doc *Document) {
 		all.add(AtRisk, "waiting", "unknown carts get 503, and customers and checkout are disabled until a remote region is reached or found in the %s; "+
 			"if no other region will come back, %s", doc.storeName(), doc.afterLedgerCheck("restart without --join-wan"))
 	case recalled == "":
-	case doc.Ready && doc.Wire < replication.MaxWire && len(doc.Outdated) == 0:
+	case doc.Ready && doc.Wire < replication.MinWire && len(doc.Outdated) == 0:
 		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s",
 			recalled, remedy)
 	default:

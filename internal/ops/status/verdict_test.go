@@ -186,6 +186,11 @@ func TestJudge(t *testing.T) {
 			"waiting: new features are disabled because these regions were not fully upgraded when last seen: us; if one is permanently lost, run cartd regions forget us",
 		},
 		{
+			"a region of the previous release is recalled", func(doc *Document) { doc.RecalledRegions, doc.Wire = []string{"us"}, 7 }, OK,
+			"recalled: regions not seen since startup: us; using their last known versions, customer keys and ledgers; " +
+				"if one is permanently lost, run cartd regions forget us",
+		},
+		{
 			"region has not reported its ledger", func(doc *Document) { doc.RecalledRegions, doc.Checkout = []string{"us"}, &Checkout{Uncompared: true} }, AtRisk,
 			"ledger: checkout is unavailable until all regions have reported their ledger; reconnect us; if one is stopped for good, " +
 				"make sure that this node's ledger has the sales of all regions, then run cartd regions forget us",
