@@ -85,6 +85,7 @@ type Core struct {
 	prefersOtherZone atomic.Bool          // see PrefersOtherZone; written with the mutex held
 
 	state     MemberState       // see SetState; 0 before the first call
+	joined    bool              // state is or has been Active
 	announced map[string]string // this process's announcements, by topic
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
 

@@ -20,7 +20,7 @@ func (c *Core) NeedsHandover() bool {
 		// A lost peer may only be cut off. That matters if it did not own all of this node's carts.
 		mayBeCutOff := sharded && p.everLinked
 		mayBeRunning := p.up || p.member || mayBeCutOff
-		if mayBeRunning && !p.leaving() {
+		if mayBeRunning && !p.leaving() && !c.isStrayLocked(p) {
 			staying++
 		}
 	}

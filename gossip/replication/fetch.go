@@ -138,6 +138,7 @@ func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 	request := item{kind: kindFetch, id: f.id, n: f.request}
 	encoded := request.encode()
 	maySkip := reach == lookup.Holders && c.trustsClaimsLocked(f.slot)
+	strays := 0
 	for _, p := range c.peers {
 		readsStore := reach == lookup.OwnersStores && p.owns.has(f.slot)
 		switch {
@@ -150,16 +151,24 @@ func (c *Core) askPeersLocked(f *fetch, reach lookup.Reach) {
 		case p.up:
 			f.waiting = append(f.waiting, p.start)
 			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
+		case p.member && c.isStrayLocked(p):
+			strays++
 		case p.member:
 			f.result.Silent++
 		}
+	}
+
+	// Stray nodes can have carts of their own only if they are enough to acknowledge each other's writes.
+	if strays > c.o.Tolerate {
+		f.result.Silent += strays
 	}
 }
 
 // missesPeersLocked reports whether this node knows no peer, although undiscovered ones may have carts that its store lacks.
 func (c *Core) missesPeersLocked(now time.Time) bool {
 	expectsPeers := !c.discoversUntil.IsZero()
-	if !expectsPeers || len(c.peers) > 0 {
+	knowsPeer := slices.ContainsFunc(c.peers, func(p *peer) bool { return !c.isStrayLocked(p) })
+	if !expectsPeers || knowsPeer {
 		return false
 	}
 

@@ -9,6 +9,11 @@ func (c *Core) SetState(state MemberState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state = state
+	if state == Active && !c.joined {
+		c.joined = true
+		c.updatePlacementLocked() // stray nodes lose their slots
+	}
+
 	c.advertiseAt = c.o.Now()
 	c.advertiseLocked(c.advertiseAt)
 }

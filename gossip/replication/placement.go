@@ -198,7 +198,7 @@ func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 		sites = append(sites, newSite(c.o.Self, nil))
 	}
 	peers := slices.DeleteFunc(slices.Clone(c.peers), func(p *peer) bool {
-		return p.info.GossipAddr == "" || p.info.GossipAddr == c.o.Self.GossipAddr
+		return p.info.GossipAddr == "" || p.info.GossipAddr == c.o.Self.GossipAddr || c.isStrayLocked(p)
 	})
 	slices.SortStableFunc(peers, func(a, b *peer) int {
 		return cmp.Or(

@@ -6,7 +6,8 @@ import (
 )
 
 // Wire returns the highest wire version that all members of all regions support. Features of later versions must not be
-// used. An unreachable region counts with its last known version until it is forgotten.
+// used. An unreachable region counts with its last known version until it is forgotten. Once this node has been active, it
+// ignores the members of its own region that are too old to link with.
 //
 // The result is [UnknownWire] if a version is unknown or below [MinWire], because this node may then lack the others' data.
 func (c *Core) Wire() uint64 {
@@ -73,13 +74,24 @@ func (c *Core) outdatedLocked() (peers []*peer) {
 
 // isRelevantLocked reports whether p counts for the region's wire version, announcements and catch-up status. A peer
 // that has just disappeared may be restarting with the same release and settings. It therefore counts for replaceAfter,
-// or until another process at its address is linked.
+// or until another process at its address is linked. A stray node never counts.
 func (c *Core) isRelevantLocked(p *peer) bool {
 	if p.up {
 		return true
 	}
+	if c.isStrayLocked(p) {
+		return false
+	}
+
 	replaces := func(next *peer) bool { return next.up && next.info.GossipAddr == p.info.GossipAddr }
 	return p.presence(c.o.Now()) != absent && !slices.ContainsFunc(c.peers, replaces)
+}
+
+// isStrayLocked reports whether p, a peer in this region, is too old to link with, and this node has joined the region without
+// it. Such a peer is treated like a stopped one, or it could stop the whole cluster. A joining node cannot do that, because the
+// old nodes may be the ones that have the region's data.
+func (c *Core) isStrayLocked(p *peer) bool {
+	return c.joined && p.info.MaxWire > 0 && p.info.MaxWire < MinWire
 }
 
 // maxWire returns the highest wire version that the peer is known to support.

@@ -10,7 +10,7 @@ const tooOldWire = MinWire - 1
 
 // showOldMember adds a member to the region us that is too old to get a link.
 func (s *testCluster) showOldMember() Member {
-	m := memberOf(uint64(len(s.nodes) + 10))
+	m := memberOf(uint64(len(s.nodes) + len(s.unlinked) + 10))
 	m.Region = "us"
 	m.MaxWire = tooOldWire
 
@@ -32,7 +32,7 @@ func expectWire(t *testing.T, s *testCluster, when string, want uint64) {
 	}
 }
 
-func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
+func TestOldNodeBesideJoiningNodesHoldsBackAllRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	expectWire(t, s, "at first", MaxWire)
 	old := s.showOldMember()
@@ -53,6 +53,47 @@ func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 	s.dropOldMembers()
 	s.run(replaceAfter)
 	expectWire(t, s, "after an old node has expired", MaxWire)
+}
+
+func TestActiveNodesIgnoreStrayNode(t *testing.T) {
+	s := connectedRegions(t, 2, "eu us")
+	s.showOldMember()
+	for _, a := range s.live() {
+		a.SetState(Active)
+	}
+	expectWire(t, s, "with a stray node", MaxWire)
+
+	a := s.in("us")[0]
+	_, complete := a.Announcements("ledger")
+	expect(t, "announcements are complete", complete, true)
+	expect(t, "sites", len(a.placement.sites), 2)
+
+	a.SetState(Draining)
+	expectWire(t, s, "while a node drains", MaxWire)
+	expect(t, "needs a handover", a.NeedsHandover(), false)
+}
+
+// A node that exits because of an old one must not tell the other regions that its own is upgraded.
+func TestRefusedNodeDoesNotIgnoreOldNode(t *testing.T) {
+	s := connectedRegions(t, 1, "eu us")
+	s.showOldMember()
+	s.in("eu")[0].SetState(Active)
+	s.in("us")[0].SetState(Draining)
+	expectWire(t, s, "while the refused node stops", UnknownWire)
+}
+
+func TestEnoughStrayNodesMayHaveCarts(t *testing.T) {
+	s := connectedRegions(t, 2, "us")
+	a := s.in("us")[0]
+	a.SetState(Active)
+
+	for _, wantComplete := range []bool{true, false} {
+		s.showOldMember()
+		var results []bool
+		a.FetchFromHolders([16]byte{1}, func(_ [][]byte, complete bool) { results = append(results, complete) })
+		s.run(time.Second)
+		expect(t, "the fetch is complete", results, []bool{wantComplete})
+	}
 }
 
 func TestLostRegionKeepsItsWireVersion(t *testing.T) {
@@ -93,6 +134,7 @@ func TestUnlinkedRegionKeepsItsBridgesWireVersion(t *testing.T) {
 		stored, want uint64
 	}{
 		"same release":                 {shown: [][]uint64{{MaxWire}}, want: MaxWire},
+		"previous release":             {shown: [][]uint64{{MaxWire}}, stored: MinWire, want: MinWire},
 		"bridge without a version":     {shown: [][]uint64{{0, MaxWire}}, want: UnknownWire},
 		"older bridge stops first":     {shown: [][]uint64{{older, MaxWire}, {MaxWire}}, want: older},
 		"older bridge stops last":      {shown: [][]uint64{{older, MaxWire}, {older}}, want: older},

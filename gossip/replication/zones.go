@@ -52,7 +52,7 @@ func (c *Core) reviewZonesLocked(now time.Time) {
 // hasOtherZoneLocked reports whether another zone has a node that is not leaving, or was lost within lostZoneCountsFor.
 func (c *Core) hasOtherZoneLocked(now time.Time) bool {
 	for _, p := range c.peers {
-		present := p.up || p.member
+		present := p.up || (p.member && !c.isStrayLocked(p))
 		if present && !p.leaving() && c.inOtherZone(p) {
 			return true
 		}

@@ -3,6 +3,8 @@
 package upgrade
 
 import (
+	"crypto/rand"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -115,7 +117,12 @@ func wantUpgradePending(t *testing.T, n *harness.ClusterNode) {
 
 func awaitAllFeatures(t *testing.T, n *harness.ClusterNode) {
 	t.Helper()
-	harness.Await(t, "all features are enabled", func() bool { return n.Status().Wire == replication.MaxWire })
+	awaitWire(t, n, replication.MaxWire)
+}
+
+func awaitWire(t *testing.T, n *harness.ClusterNode, wire uint64) {
+	t.Helper()
+	harness.Await(t, fmt.Sprint("the features of wire version ", wire, " are enabled"), func() bool { return n.Status().Wire == wire })
 }
 
 // Two new nodes could otherwise acknowledge each other's writes, and form a second cluster.
@@ -157,21 +164,38 @@ func TestUpgradeRefusesSlowOldNode(t *testing.T) {
 func TestUpgradeRunningNodesReportOldNode(t *testing.T) {
 	forBothStores(t, func(t *testing.T, store func(...string) []string) {
 		in := newInstallation(t)
-		first := in.start(currentProgram(t), store()...)
-		second := in.start(currentProgram(t), store("--join", first.Gossip)...)
-		stray := in.start(tooOld.Program(t), store("--join", first.Gossip)...)
+		shopFlags := append(harness.StartShop(t, 60).Args(), "--customer-key-file", harness.NewKey(t))
+		node := func(more ...string) []string { return slices.Concat(shopFlags, store(more...)) }
+		first := in.start(currentProgram(t), node()...)
+		second := in.start(currentProgram(t), node("--join", first.Gossip)...)
+		stray := in.start(tooOld.Program(t), node("--join", first.Gossip)...)
 
 		for _, n := range []*harness.ClusterNode{first, second} {
 			n.AwaitStatus(t, stray.Gossip+" runs a release that is too old")
 			harness.Await(t, "the node logs an error", func() bool { return hasError(n.Output(), stray.Gossip) })
 			n.Insist("POST", n.Create(1)+"/line-items", harness.OneTee)
+			wantCustomerServed(t, n)
 		}
 
 		// The others announce the dead node for a few more seconds.
 		stray.Kill()
-		third := in.start(currentProgram(t), store("--join", first.Gossip)...)
+		third := in.start(currentProgram(t), node("--join", first.Gossip)...)
 		third.Create(1)
 	})
+}
+
+// wantCustomerServed checks that a new customer can fill a cart at n, get a quote, buy, and be erased.
+func wantCustomerServed(t *testing.T, n *harness.ClusterNode) {
+	t.Helper()
+	customer := rand.Text()
+	own := n.CartOf([]string{"Cart-Customer", customer}, "EUR")
+	n.Operate(own, "add", "MUG", 1)
+
+	quote, opening := n.Quote(own)
+	opened := harness.Expect(t, http.StatusCreated, n.Process, "POST", own.Path()+"/checkout", harness.ExpectedTotal(quote.Total.Amount), opening...)
+	n.Insist("POST", opened.Header.Get("Location")+"/complete", "{}")
+
+	harness.Expect(t, http.StatusNoContent, n.Process, "DELETE", harness.CustomerPath(customer), "")
 }
 
 // hasError reports whether log has an error that contains text.
@@ -197,7 +221,7 @@ func TestUpgradeThroughLatestRelease(t *testing.T) {
 		old.Terminate()
 		n := in.start(currentProgram(t), store("--join", old.Gossip, "--join", second.Gossip)...)
 		n.Insist("POST", path+"/line-items", harness.OneTee)
-		awaitAllFeatures(t, n)
+		awaitWire(t, n, uint64(released.Eleventh.MaxWire))
 	})
 }
 
@@ -219,10 +243,7 @@ func TestUpgradeWithSavedRecordOfOldRegion(t *testing.T) {
 	euDir, usDir := t.TempDir(), t.TempDir()
 	us := in.start(tooOld.Program(t), regionFlags("us", usDir)...)
 	eu := in.start(tooOld.Program(t), regionFlags("eu", euDir, "--join-wan", us.WAN)...)
-	harness.Await(t, "eu has saved the version of us", func() bool {
-		note, _ := os.ReadFile(filepath.Join(euDir, "cartd-regions.json")) // missing at first
-		return strings.Contains(string(note), `"wire":6`)
-	})
+	awaitSavedWire(t, euDir, tooOld.MaxWire)
 	eu.Terminate()
 	us.Terminate()
 
@@ -238,4 +259,42 @@ func TestUpgradeWithSavedRecordOfOldRegion(t *testing.T) {
 	us = in.start(currentProgram(t), regionFlags("us", usDir, "--join-wan", eu.WAN)...)
 	awaitAllFeatures(t, eu)
 	awaitAllFeatures(t, us)
+}
+
+// A saved wire version of this build or of the latest release must not hold back the other one while the remote region is down.
+func TestUpgradeWithSavedRecordOfSupportedRegion(t *testing.T) {
+	t.Parallel()
+	latest := released.Latest()
+	for name, test := range map[string]struct {
+		from, to func(testing.TB) string
+		saved    int
+	}{
+		"upgrade":  {latest.Program, currentProgram, latest.MaxWire},
+		"rollback": {currentProgram, latest.Program, replication.MaxWire},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			in := newInstallation(t)
+			euDir := t.TempDir()
+			us := in.start(test.from(t), regionFlags("us", t.TempDir())...)
+			eu := in.start(test.from(t), regionFlags("eu", euDir, "--join-wan", us.WAN)...)
+			awaitSavedWire(t, euDir, test.saved)
+			eu.Terminate()
+			us.Terminate()
+
+			eu = in.start(test.to(t), regionFlags("eu", euDir, "--join-wan", us.WAN)...)
+			awaitWire(t, eu, uint64(latest.MaxWire))
+			eu.AwaitStatus(t, "regions not seen since startup: us")
+			eu.Create(1)
+		})
+	}
+}
+
+// awaitSavedWire waits until the node with the data directory dir has saved a remote region's wire version.
+func awaitSavedWire(t *testing.T, dir string, wire int) {
+	t.Helper()
+	harness.Await(t, "the node has saved the version of the remote region", func() bool {
+		note, _ := os.ReadFile(filepath.Join(dir, "cartd-regions.json")) // missing at first
+		return strings.Contains(string(note), fmt.Sprintf(`"wire":%d`, wire))
+	})
 }
