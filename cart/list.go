@@ -81,7 +81,8 @@ type Page struct {
 }
 
 // List returns carts in the order of their last write, oldest first. Following the cursors yields each cart exactly
-// once, unless it is written meanwhile, in which case it may appear again. An error is [ErrCursor] or a [*rules.Error].
+// once, unless it is written meanwhile, in which case it may appear again. A page ends early with the cart that reaches
+// [store.PageBytes]. An error is [ErrCursor] or a [*rules.Error].
 func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	q.Limit = cmp.Or(q.Limit, defaultPage)
 	switch {
@@ -103,8 +104,8 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	if err != nil {
 		return page, err
 	}
-	if len(carts) > q.Limit {
-		carts, page.Next = carts[:q.Limit], cursors.at(carts[q.Limit-1].Position())
+	if n := f.fitting(carts); n < len(carts) {
+		carts, page.Next = carts[:n], cursors.at(carts[n-1].Position())
 	}
 	for _, c := range carts {
 		page.Carts = append(page.Carts, Found{c.ID, c.State, stageOf(c.State, f.now)})
@@ -158,25 +159,40 @@ func (f *filter) first(carts []store.Listed) []store.Listed {
 	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	// A store that ignores the email address returns a cart once for each spelling.
 	carts = slices.CompactFunc(carts, func(a, b store.Listed) bool { return a.ID == b.ID })
-	return carts[:min(len(carts), f.Limit+1)]
+	return slices.Delete(carts, min(len(carts), f.fitting(carts)+1), len(carts))
 }
 
-// read lists each matching kind of cart from the store, and merges the results.
+// fitting returns how many of the sorted carts fit on the page.
+func (f *filter) fitting(carts []store.Listed) int {
+	size := 0
+	for i, c := range carts {
+		if i == f.Limit || size >= store.PageBytes {
+			return i
+		}
+		size += c.Size()
+	}
+	return len(carts)
+}
+
+// read lists each matching kind of cart from the store, and merges the results. It follows each query until a cart does not
+// fit, so the carts that it leaves unread cannot belong on the merged page either.
 func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Listed, err error) {
 	for _, q := range f.queries() {
-		for enough := len(all) + q.Limit; len(all) < enough; {
+		var found []store.Listed
+		for f.fitting(found) == len(found) {
 			var carts []store.Listed
 			carts, q.After, err = lister.List(ctx, q)
 			if err != nil {
 				return nil, listError(err)
 			}
-			all = append(all, slices.DeleteFunc(carts, f.rejects)...)
+			found = append(found, slices.DeleteFunc(carts, f.rejects)...)
 			if q.After == nil {
 				break
 			}
 		}
+		all = f.first(append(all, found...))
 	}
-	return f.first(all), nil
+	return all, nil
 }
 
 func listError(err error) error {
@@ -292,8 +308,8 @@ func (s *Service) checkStoreComplete() error {
 // mayBeStale reports whether unsaved writes could add a cart to the page or change one that is on it.
 func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	end := f.UpdatedBefore
-	if len(carts) > f.Limit {
-		end = carts[f.Limit].State.Lifetime.Updated.Time()
+	if n := f.fitting(carts); n < len(carts) {
+		end = carts[n].State.Lifetime.Updated.Time()
 	}
 	recent := flush.MaxPause
 	if b := s.table.Backlog(); b.Carts > 0 {

@@ -32,7 +32,7 @@ const (
 
 	// selectByEmail is like selectListed, for the rows with the hash $7. The addition keeps the planner from using the index
 	// of labels.
-	selectByEmail = `SELECT id, state, checksum, updated_at FROM carts
+	selectByEmail = `SELECT ` + listedColumns + `FROM carts
 		WHERE email_hash = $7 AND kind + 0 = $1 AND (updated_at, id) > ($2, $3) AND (updated_at, id) < ($4, $5)
 		ORDER BY updated_at %[1]s, id %[1]s` + hiddenLimit
 )

@@ -20,10 +20,14 @@ import (
 // The limit is hidden in a subquery, so that the planner walks the index. If its statistics predicted fewer rows than
 // the limit, it might otherwise fetch and sort all rows.
 const (
-	selectListed = `(SELECT id, state, checksum, updated_at ` + exactRows + ` ORDER BY filed_at %[1]s, id %[1]s` + hiddenLimit + `)
-		UNION ALL SELECT id, state, checksum, updated_at ` + hourlyRows + `
+	selectListed = `(SELECT ` + listedColumns + exactRows + ` ORDER BY filed_at %[1]s, id %[1]s` + hiddenLimit + `)
+		UNION ALL SELECT ` + listedColumns + hourlyRows + `
 			AND filed_at = ANY (ARRAY (SELECT DISTINCT filed_at FROM (` + firstHours + `) AS hours))
 		ORDER BY updated_at %[1]s, id %[1]s` + hiddenLimit
+
+	// listedColumns omits a large state, because the page may end before it. selectOmitted reads it when it is needed.
+	listedColumns = "id, CASE WHEN length(state) <= 32768 THEN state END, checksum, updated_at "
+	selectOmitted = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE id = $1"
 
 	exactRows   = "FROM carts WHERE kind = $1 AND NOT hourly AND (filed_at, id) > ($2, $3) AND (filed_at, id) < ($4, $5)"
 	hourlyRows  = "FROM carts WHERE kind = $1 AND hourly AND (updated_at, id) > ($2, $3) AND (updated_at, id) < ($4, $5)"
@@ -81,6 +85,7 @@ func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot
 			l.Unindexed = append(l.Unindexed, store.Listed{ID: r.ID, State: r.state}.Position())
 		}
 	}
+	omitted := make(map[rules.ID]bool)
 	direction := "ASC"
 	if q.NewestFirst {
 		direction = "DESC"
@@ -95,13 +100,25 @@ func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot
 		positions := make([]store.Position, len(rows))
 		for i, r := range rows {
 			positions[i] = r.Position
+			if r.omitted {
+				omitted[r.ID] = true
+			}
 			if stored.Matches(r.state, q) { // a search without the index must not keep every cart
 				states[r.ID] = r.state
 			}
 		}
 		return positions, err
 	}
-	l.Load = func(id rules.ID) (*crdt.State, error) { return states[id], nil }
+	l.Load = func(id rules.ID) (*crdt.State, error) {
+		if !omitted[id] {
+			return states[id], nil
+		}
+		rows, err := s.readSnapshots(ctx, selectOmitted, id[:])
+		if err != nil || len(rows) == 0 {
+			return nil, err
+		}
+		return rows[0].state, nil
+	}
 	return l
 }
 
@@ -109,7 +126,8 @@ func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot
 type snapshot struct {
 	store.Position // according to the row's label
 	checksum       int64
-	state          *crdt.State // nil if the row is damaged or newer
+	state          *crdt.State // nil if the row is damaged or newer, or if omitted is set
+	omitted        bool        // see listedColumns
 }
 
 // readSnapshots runs a query that returns id, state, checksum and updated_at.
@@ -130,6 +148,10 @@ func (s *Store) scanSnapshot(from pgx.CollectableRow) (r snapshot, err error) {
 		return r, err
 	}
 	copy(r.ID[:], id)
+	if encoded == nil {
+		r.omitted = true
+		return r, nil
+	}
 	r.state, err = stored.Decode(r.ID, "snapshot", encoded, r.checksum, crdt.DecodeState)
 	switch {
 	case errors.Is(err, store.ErrNewer):

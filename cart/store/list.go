@@ -15,11 +15,14 @@ import (
 // Lister is the part of a [Store] that lists carts by the time of their last write.
 type Lister interface {
 	// List returns a page of the carts that are not erased, ordered by [Position], and the position to continue after,
-	// which is nil at the end. Only the last page may be short. The result reflects all earlier commits, except for
-	// deltas that cannot be joined yet, and omits damaged and newer carts. If the store works but has no index for
-	// lists, the error wraps [ErrUnlisted].
+	// which is nil if no cart follows. A page ends early with the cart that reaches [PageBytes], so a short page need
+	// not be the last. The result reflects all earlier commits, except for deltas that cannot be joined yet, and omits
+	// damaged and newer carts. If the store works but has no index for lists, the error wraps [ErrUnlisted].
 	List(ctx context.Context, q Query) (carts []Listed, next *Position, err error)
 }
+
+// PageBytes limits the memory of a page of large carts, as measured by [Listed.Size].
+const PageBytes = 4 << 20
 
 // ErrUnlisted means that the store lacks the index for listing carts. The error that wraps it explains why.
 var ErrUnlisted = errors.New("carts cannot be listed")
@@ -61,4 +64,14 @@ type Listed struct {
 // Position returns the cart's sort key.
 func (c Listed) Position() Position {
 	return Position{c.State.Lifetime.Updated.Time().UnixMilli(), c.ID}
+}
+
+// Size estimates the memory of the cart, in bytes.
+func (c Listed) Size() int {
+	const perCart, perLine, perItem = 512, 128, 64
+
+	s := c.State
+	w := s.Weight()
+	items := w.Entries + w.Registers + len(s.Registers) + len(s.Operations)
+	return perCart + perLine*len(s.Lines) + perItem*items + w.Text + s.Registers.Text()
 }

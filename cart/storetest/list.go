@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -25,7 +26,9 @@ func listAll(tb TB, s store.Store, q store.Query) (all []store.Listed) {
 		if errors.Is(err, store.ErrUnlisted) && time.Since(begin) < time.Minute {
 			continue
 		}
-		if err != nil || len(page) > q.Limit || next != nil && len(page) < q.Limit {
+		endsEarly := next != nil && len(page) < q.Limit && sizeOf(page) < store.PageBytes
+		endsLate := len(page) > q.Limit || len(page) > 0 && sizeOf(page[:len(page)-1]) >= store.PageBytes
+		if err != nil || endsEarly || endsLate {
 			tb.Fatalf("list %+v: got %d carts, next position %v, error %v", q, len(page), next, err)
 		}
 		all, q.After = append(all, page...), next
@@ -33,6 +36,13 @@ func listAll(tb TB, s store.Store, q store.Query) (all []store.Listed) {
 			return all
 		}
 	}
+}
+
+func sizeOf(carts []store.Listed) (size int) {
+	for _, c := range carts {
+		size += c.Size()
+	}
+	return size
 }
 
 // wantListed checks the result of a query against the authors' states.
@@ -113,6 +123,26 @@ func list(t *testing.T, db Database) {
 	check()
 	s = reopened(t, db, s)
 	check()
+}
+
+// listLarge checks that pages of large carts end early, and that no cart is lost between them.
+func listLarge(t *testing.T, db Database) {
+	s := open(t, db)
+	var authors []*author
+	for i := range 8 {
+		a := newAuthor(rules.NewID(), nil)
+		change := a.beginGuest(t, start.Add(time.Duration(i)*time.Second), "pears")
+		for size := 0; i%4 != 0 && size < store.PageBytes/3; size += crdt.MaxString {
+			a.addAt(t, start, fmt.Sprintf("%0*d", crdt.MaxString, size))
+			change = store.Change{ID: a.id, State: a.state}
+		}
+		authors = append(authors, a)
+		commit(t, s, change)
+	}
+
+	s = reopened(t, db, s)
+	wantListed(t, s, store.Query{Kind: rules.GuestCart, Limit: 100}, authors)
+	wantListed(t, s, store.Query{Kind: rules.GuestCart, Limit: 100, NewestFirst: true}, authors)
 }
 
 // listDuringWrites pages through 10,000 carts while every tenth one keeps changing. Each unchanged cart must appear

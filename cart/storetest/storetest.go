@@ -76,6 +76,7 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"Bookmarks", bookmarks},
 		{"Versions", versions},
 		{"List", list},
+		{"ListLarge", listLarge},
 		{"ListDuringWrites", listDuringWrites},
 		{"ConcurrentCreation", concurrentCreation},
 		{"MergeOfManyReplicas", mergeOfManyReplicas},

@@ -100,6 +100,7 @@ func (l Listing) Page(q store.Query) (carts []store.Listed, next *store.Position
 	if q.Limit < 1 {
 		return nil, nil, fmt.Errorf("invalid page size %d", q.Limit)
 	}
+	size := 0
 	for left := spanOf(q); left != (Span{}); {
 		var some []store.Position
 		some, left, err = l.nextBatch(left, q)
@@ -115,10 +116,11 @@ func (l Listing) Page(q store.Query) (carts []store.Listed, next *store.Position
 			if !Matches(c.State, q) || c.Position() != p {
 				continue
 			}
-			if len(carts) == q.Limit {
-				return carts, new(carts[q.Limit-1].Position()), nil
+			if len(carts) == q.Limit || size >= store.PageBytes {
+				return carts, new(carts[len(carts)-1].Position()), nil
 			}
 			carts = append(carts, c)
+			size += c.Size()
 		}
 	}
 	return carts, nil, nil
