@@ -11,7 +11,6 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/privacy"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
 
 // action names an operation that is recorded in the log, so that a shop can show who did it and with what result.
@@ -35,11 +34,9 @@ type record struct {
 }
 
 // noteAffected adds carts and checkouts, and the carts of those checkouts, to the record of the request that w responds to.
-func noteAffected(w http.ResponseWriter, carts []store.Listed, checkouts []*checkout.Checkout) {
+func noteAffected(w http.ResponseWriter, carts []rules.ID, checkouts []checkout.Ref) {
 	r := exchangeOf(w).ensureRecord()
-	for _, c := range carts {
-		r.carts = append(r.carts, c.ID.String())
-	}
+	r.carts = append(r.carts, textsOf(carts)...)
 	for _, c := range checkouts {
 		r.carts = append(r.carts, c.Cart.String())
 		r.checkouts = append(r.checkouts, c.ID.String())

@@ -13,7 +13,6 @@ import (
 	"cartd/api/client"
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/cart/store"
 )
 
 // recorded is a line of the record.
@@ -222,9 +221,9 @@ func TestLongRecordIsSplit(t *testing.T) {
 	log := &recordLog{t: t}
 	o := Options{Dev: true}
 	log.attach(&o)
-	carts := make([]store.Listed, 2*idsPerLine+1)
+	carts := make([]rules.ID, 2*idsPerLine+1)
 	for i := range carts {
-		carts[i].ID = rules.NewID()
+		carts[i] = rules.NewID()
 	}
 	r := httptest.NewRequest("GET", "/v1/customers/ada", nil)
 	r.Pattern = customerRoute

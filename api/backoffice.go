@@ -7,8 +7,6 @@ import (
 	"strconv"
 
 	"cartd/cart"
-	"cartd/cart/checkout"
-	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -73,95 +71,6 @@ func (s *Server) explainCart(w http.ResponseWriter, r *http.Request, cartID stri
 	b := s.appendListed([]byte(`{"cart":`), store.Listed{ID: q.Cart, State: state})
 	b = appendList(append(b, `,"line_items":`...), rules.Explain(state), appendExplainedLine)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
-}
-
-// exportCustomer returns all stored data about a customer.
-func (s *Server) exportCustomer(w http.ResponseWriter, r *http.Request, customer string) {
-	ctx, cancel := s.officeDeadline(r)
-	defer cancel()
-	data, err := s.customerData(ctx, customer)
-	if err == nil {
-		err = s.findUndelivered(ctx, &data)
-	}
-	var later []string
-	if err == nil {
-		later, err = s.laterIDs(ctx, customer)
-	}
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	reportLaterIDs(w, later)
-	noteAffected(w, data.carts, data.checkouts)
-	b := appendString([]byte(`{"customer_id":`), customer)
-	writeJSON(w, r, http.StatusOK, append(s.appendExported(b, data), '}'))
-}
-
-// export holds what the exports of customers and guests share.
-type export struct {
-	carts       []store.Listed
-	checkouts   []*checkout.Checkout
-	uncertain   privacy.IDs
-	undelivered []rules.ID // of checkouts
-}
-
-func (s *Server) customerData(ctx context.Context, customer string) (data export, err error) {
-	if err := rules.CheckCustomer(customer); err != nil {
-		return data, err
-	}
-	if s.checkouts != nil {
-		data.carts, data.checkouts, data.uncertain, err = s.checkouts.ExportCustomer(ctx, customer)
-		return data, err
-	}
-	carts, err := s.service.CartsOf(ctx, customer)
-	data.carts = privacy.WithoutUsedAgain(customer, carts)
-	return data, err
-}
-
-// findUndelivered finds the orders that the shop has not received, and that an erasure would leave without an address.
-func (s *Server) findUndelivered(ctx context.Context, data *export) (err error) {
-	var sales []rules.ID
-	for _, c := range data.checkouts {
-		if c.State == checkout.Completed {
-			sales = append(sales, rules.ID(c.ID))
-		}
-	}
-	if len(sales) > 0 {
-		data.undelivered, err = s.checkouts.Undelivered(ctx, sales)
-	}
-	return err
-}
-
-func (s *Server) appendExported(b []byte, data export) []byte {
-	b = appendList(append(b, `,"carts":`...), data.carts, s.appendListed)
-	b = appendList(append(b, `,"removed_line_items":`...), removedLines(data.carts), appendRemoved)
-	b = appendList(append(b, `,"checkouts":`...), data.checkouts, appendCheckout)
-	b = appendAnyIDs(b, `,"uncertain_checkout_ids":`, data.uncertain.Checkouts)
-	b = appendAnyIDs(b, `,"uncertain_cart_ids":`, data.uncertain.Carts)
-	return appendAnyIDs(b, `,"undelivered_checkout_ids":`, data.undelivered)
-}
-
-// appendAnyIDs appends a field with a list of ids, unless the list is empty.
-func appendAnyIDs(b []byte, field string, ids []rules.ID) []byte {
-	if len(ids) == 0 {
-		return b
-	}
-	return appendList(append(b, field...), ids, func(b []byte, id rules.ID) []byte { return appendID(b, id) })
-}
-
-func removedLines(carts []store.Listed) (removed []rules.LineView) {
-	for _, c := range carts {
-		removed = append(removed, rules.RemovedLines(c.State)...)
-	}
-	return removed
-}
-
-func appendRemoved(b []byte, l rules.LineView) []byte {
-	b = appendString(append(b, `{"sku":`...), l.SKU)
-	b = appendPairs(append(b, `,"options":`...), l.Options())
-	b = appendOptional(append(b, `,"title":`...), l.Title)
-	b = appendOptional(append(b, `,"image_url":`...), l.ImageURL)
-	return append(appendPairs(append(b, `,"metadata":`...), l.Metadata()), '}')
 }
 
 func (s *Server) appendListed(b []byte, c store.Listed) []byte {

@@ -173,7 +173,7 @@ func (s *Server) perform(w http.ResponseWriter, r *http.Request, checkoutID stri
 	id, _ := checkout.ParseID(checkoutID) // a malformed ID becomes zero and is handled like an unknown ID
 	c, err := act(ctx, id, callerOf(w).access())
 	if err == nil && endpointOf(r).action != "" {
-		noteAffected(w, nil, []*checkout.Checkout{c})
+		noteAffected(w, nil, []checkout.Ref{{Head: c.Head}})
 	}
 	return c, err
 }

@@ -194,8 +194,8 @@ func (downLedger) RecordMerge(context.Context, string, string, time.Time) error 
 	return context.DeadlineExceeded
 }
 
-func (downLedger) List(context.Context, checkout.Query) ([]checkout.Row, error) {
-	return nil, context.DeadlineExceeded
+func (downLedger) List(context.Context, checkout.Query) ([]checkout.Row, bool, error) {
+	return nil, false, context.DeadlineExceeded
 }
 
 // restart replaces the checkout service without stopping it, as after a crash.

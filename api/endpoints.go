@@ -188,7 +188,7 @@ var endpoints = []endpoint{
 
 	// The back office.
 	{
-		method: "GET", pattern: cartsRoute, handle: (*Server).listCarts,
+		method: "GET", pattern: cartsRoute, handle: asList((*Server).listCarts),
 		audience: staff, since: wire.Base,
 	},
 	{
@@ -200,7 +200,7 @@ var endpoints = []endpoint{
 		audience: staff, waitsFor: theLedger | theShop, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: checkoutsRoute, handle: (*Server).listCheckouts,
+		method: "GET", pattern: checkoutsRoute, handle: asList((*Server).listCheckouts),
 		audience: staff, waitsFor: theLedger, since: wire.Base,
 	},
 	{
@@ -212,19 +212,19 @@ var endpoints = []endpoint{
 		audience: backOffice, action: eraseCheckout, waitsFor: theLedger, body: optionalBody, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: customerRoute, handle: withParam("customer_id", (*Server).exportCustomer),
+		method: "GET", pattern: customerRoute, handle: asPrivacyRequest(withParam("customer_id", (*Server).exportCustomer)),
 		audience: backOffice, action: exportCustomer, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "DELETE", pattern: customerRoute, handle: withParam("customer_id", (*Server).eraseCustomer),
+		method: "DELETE", pattern: customerRoute, handle: asPrivacyRequest(withParam("customer_id", (*Server).eraseCustomer)),
 		audience: backOffice, action: eraseCustomer, waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Base,
 	},
 	{
-		method: "GET", pattern: guestsRoute, handle: (*Server).exportGuest,
+		method: "GET", pattern: guestsRoute, handle: asPrivacyRequest((*Server).exportGuest),
 		audience: backOffice, action: exportGuest, waitsFor: theLedger, since: wire.Base,
 	},
 	{
-		method: "DELETE", pattern: guestsRoute, handle: (*Server).eraseGuest,
+		method: "DELETE", pattern: guestsRoute, handle: asPrivacyRequest((*Server).eraseGuest),
 		audience: backOffice, action: eraseGuest, waitsFor: theLedger, body: optionalBody, stores: nothing, since: wire.Base,
 	},
 

@@ -143,9 +143,7 @@ func (s *Server) performCustomerErasure(ctx context.Context, q checkout.Customer
 	if err != nil {
 		return result, err
 	}
-	for _, c := range data.carts {
-		result.Affected.Carts = append(result.Affected.Carts, c.ID)
-	}
+	result.Affected.Carts = data.carts
 	result.Reached, err = s.service.EraseCustomer(ctx, q.Customer, q.Durability)
 	return result, err
 }

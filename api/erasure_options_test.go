@@ -107,12 +107,12 @@ func TestErasureOfAnOpenCheckoutKeepsItsOptions(t *testing.T) {
 // damagedLedger lists checkouts that cannot be decoded.
 type damagedLedger struct{ *sqlledger.Ledger }
 
-func (l damagedLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	rows, err := l.Ledger.List(ctx, q)
+func (l damagedLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, bool, error) {
+	rows, more, err := l.Ledger.List(ctx, q)
 	for i := range rows {
 		rows[i].Goods = []byte("damaged")
 	}
-	return rows, err
+	return rows, more, err
 }
 
 func TestDamagedCheckoutDoesNotPreventAnErasure(t *testing.T) {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/guest"
 	"cartd/cart/privacy"
+	"cartd/cart/store"
 )
 
 const (
@@ -58,6 +60,9 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 	unsearched := s.service.RegionsBehind()
 	found, err := s.guests().Find(ctx, email)
 	data := export{carts: found.Carts, checkouts: found.Checkouts, uncertain: found.Uncertain}
+	data.eachCart = func(ctx context.Context, visit func(store.Listed) error) error {
+		return s.guests().EachCart(ctx, found, visit)
+	}
 	if err == nil {
 		err = s.findUndelivered(ctx, &data)
 	}
@@ -65,13 +70,10 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	noteAffected(w, data.carts, data.checkouts)
 	reportUnsearched(w, unsearched)
-	b := appendString([]byte(`{"email":`), email)
-	b = s.appendExported(b, data)
-	b = appendAnyIDs(b, `,"same_address_checkout_ids":`, checkout.IDsOf(found.SameAddress))
-	b = appendList(append(b, `,"events":`...), found.Reminders, appendReminder)
-	writeJSON(w, r, http.StatusOK, append(b, '}'))
+	tail := appendAnyIDs(nil, `,"same_address_checkout_ids":`, checkout.IDsOf(found.SameAddress))
+	tail = appendList(append(tail, `,"events":`...), found.Reminders, appendReminder)
+	s.writeExport(w, r, appendString([]byte(`{"email":`), email), data, tail)
 }
 
 func appendReminder(b []byte, r privacy.Reminder) []byte {

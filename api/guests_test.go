@@ -316,14 +316,14 @@ type countingLedger struct {
 	calls *atomic.Int64
 }
 
-func (l countingLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+func (l countingLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, bool, error) {
 	l.calls.Add(1)
 	return l.Ledger.List(ctx, q)
 }
 
-func (l countingLedger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
+func (l countingLedger) OfCarts(ctx context.Context, carts []rules.ID, q checkout.Query) ([]checkout.Row, bool, error) {
 	l.calls.Add(1)
-	return l.Ledger.OfCarts(ctx, carts)
+	return l.Ledger.OfCarts(ctx, carts, q)
 }
 
 func (l countingLedger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {

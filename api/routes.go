@@ -96,6 +96,8 @@ type Server struct {
 
 	availability recentAvailability
 
+	lists, privacyRequests turns
+
 	payments *payment.Service
 	payers   *payers
 	agents   *ucp.Service
@@ -109,6 +111,7 @@ func New(o Options) http.Handler {
 	s := &Server{
 		service: o.Service, checkouts: o.Checkouts, quotes: o.Quotes, durability: o.Durability,
 		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger, agents: o.Agents,
+		lists: make(turns, maxLists), privacyRequests: make(turns, maxPrivacyRequests),
 	}
 	if s.quotes == nil && o.Service != nil {
 		s.quotes = quote.New(quote.Options{Carts: o.Service})

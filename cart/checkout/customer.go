@@ -12,16 +12,16 @@ import (
 // ExportCustomer returns the carts and the checkouts of a customer, including those of the guest carts and customer ids that
 // were merged into the customer's. The checkouts are sorted oldest first. uncertain has the ids of the data that it leaves out
 // because it may be another person's.
-func (s *Service) ExportCustomer(ctx context.Context, customer string) (_ []store.Listed, _ []*Checkout, uncertain privacy.IDs, _ error) {
+func (s *Service) ExportCustomer(ctx context.Context, customer string) (_ []store.Listed, _ []Ref, uncertain privacy.IDs, _ error) {
 	p, err := s.loadPerson(ctx, customer)
 	if err != nil {
 		return nil, nil, privacy.IDs{}, err
 	}
-	carts, checkouts, err := s.export(ctx, p)
-	return carts, checkouts, p.idsOf(privacy.Uncertain), err
+	carts, checkouts := s.export(p)
+	return carts, checkouts, p.idsOf(privacy.Uncertain), nil
 }
 
-func (s *Service) export(ctx context.Context, p *person) (carts []store.Listed, _ []*Checkout, _ error) {
+func (s *Service) export(p *person) (carts []store.Listed, _ []Ref) {
 	var separate []rules.ID
 	if s.separateGuestOrders {
 		separate = p.guestsWithSales()
@@ -31,9 +31,8 @@ func (s *Service) export(ctx context.Context, p *person) (carts []store.Listed, 
 			carts = append(carts, store.Listed{ID: c.ID, State: p.Visible(c.State)})
 		}
 	}
-	rows := slices.DeleteFunc(p.rowsOf(privacy.Own), func(r Row) bool { return r.Customer == "" && slices.Contains(separate, r.Cart) })
-	checkouts, err := s.decodeAll(ctx, rows)
-	return carts, checkouts, err
+	isSeparate := func(r Ref) bool { return r.Customer == "" && slices.Contains(separate, r.Cart) }
+	return carts, slices.DeleteFunc(p.checkoutsOf(privacy.Own), isSeparate)
 }
 
 // loginOf returns the login that merged a guest cart into customerCart, with the guest cart's sales. The result is empty
@@ -43,12 +42,14 @@ func (s *Service) loginOf(ctx context.Context, customerCart *rules.State, guest 
 	if !s.separateGuestOrders || !merged {
 		return privacy.Login{}, nil
 	}
-	sales, err := s.listAll(ctx, Query{Cart: guest, State: Completed})
 	login := privacy.Login{At: at}
-	for _, sale := range sales {
+	for sale, err := range s.rows(ctx, Query{Cart: guest, State: Completed}) {
+		if err != nil {
+			return privacy.Login{}, err
+		}
 		login.Checkouts = append(login.Checkouts, sale.facts())
 	}
-	return login, err
+	return login, nil
 }
 
 // CustomerErasure is a request to erase a customer.
@@ -77,7 +78,7 @@ func (s *Service) eraseAccounts(
 	result.Affected, result.Uncertain = p.idsOf(privacy.Own), p.idsOf(privacy.Uncertain)
 
 	// The options go first, because a retry could not find the checkouts once they have lost their customer.
-	result.Options, err = s.eraseOptionsOfRows(ctx, p.rowsOf(privacy.Own), q.Options)
+	result.Options, err = s.EraseOptions(ctx, p.checkoutsOf(privacy.Own), q.Options)
 	if err != nil {
 		return result, err
 	}

@@ -153,7 +153,7 @@ func (s *Service) EraseCheckout(ctx context.Context, id ID, policy privacy.Optio
 		return result, errNotClosed
 	}
 
-	result.Options, err = s.EraseOptions(ctx, []*Checkout{c}, policy)
+	result.Options, err = s.eraseOptions(ctx, []*Checkout{c}, policy)
 	if err != nil {
 		return result, err
 	}
@@ -182,12 +182,19 @@ func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
 // erasePurged removes the personal data of a guest cart that the store no longer has. Unless an order may still need that
 // data, it erases the checkouts one by one, and not the cart: the id may be a customer's, and be used again.
 func (s *Service) erasePurged(ctx context.Context, id rules.ID) (Erasure, error) {
-	all, err := s.listAll(ctx, Query{Cart: id})
-	if err != nil {
-		return "", err
+	var ids []ID
+	var hasOrder bool
+	for c, err := range s.All(ctx, Query{Cart: id}) {
+		if err != nil {
+			return "", err
+		}
+		hasOrder = hasOrder || mayBeGuestOrder(c)
+		if _, ofCustomer := s.markerOf(c); !ofCustomer {
+			ids = append(ids, c.ID)
+		}
 	}
 
-	if slices.ContainsFunc(all, mayBeGuestOrder) {
+	if hasOrder {
 		deferred, err := s.eraseDeleted(ctx, []rules.ID{id})
 		if len(deferred) > 0 {
 			return Queued, err
@@ -195,18 +202,12 @@ func (s *Service) erasePurged(ctx context.Context, id rules.ID) (Erasure, error)
 		return Erased, err
 	}
 
-	var ids []ID
-	for _, c := range all {
-		if _, ofCustomer := s.markerOf(c); !ofCustomer {
-			ids = append(ids, c.ID)
-		}
-	}
 	if err := s.eraseCheckouts(ctx, ids); err != nil {
 		return "", err
 	}
 
 	var hadReminder bool
-	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
 		hadReminder, err = s.ledger.EraseAbandoned(ctx, id)
 		return err
 	})

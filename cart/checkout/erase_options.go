@@ -10,20 +10,56 @@ import (
 	"cartd/cart/rules"
 )
 
-// EraseOptions removes the line options of those of the checkouts that policy covers, in the ledger and in the arguments. It
-// does not check access.
-func (s *Service) EraseOptions(ctx context.Context, checkouts []*Checkout, policy privacy.OptionsPolicy) (result privacy.Options, _ error) {
+// EraseOptions removes the line options of those of the checkouts that policy covers. A row that cannot be decoded counts as
+// kept, because it must not prevent the rest of an erasure. It does not check access.
+func (s *Service) EraseOptions(ctx context.Context, refs []Ref, policy privacy.OptionsPolicy) (result privacy.Options, _ error) {
+	if policy == privacy.KeepOptions {
+		return result, nil
+	}
+
+	var damaged []rules.ID
+	for some := range pagesOf(refs) {
+		rows, err := s.loadRows(ctx, some)
+		if err != nil {
+			return result, err
+		}
+
+		var checkouts []*Checkout
+		for _, row := range rows {
+			c, err := checkoutAt(row, s.earliestNow())
+			if err != nil {
+				damaged = append(damaged, rules.ID(row.ID))
+				continue
+			}
+			checkouts = append(checkouts, c)
+		}
+
+		done, err := s.eraseOptions(ctx, checkouts, policy)
+		result.Erased += done.Erased
+		result.Kept = append(result.Kept, done.Kept...)
+		if err != nil {
+			return result, err
+		}
+	}
+	result.Kept = append(result.Kept, damaged...)
+	return result, nil
+}
+
+// eraseOptions is like [Service.EraseOptions] for decoded checkouts, and also changes those.
+func (s *Service) eraseOptions(ctx context.Context, checkouts []*Checkout, policy privacy.OptionsPolicy) (result privacy.Options, _ error) {
 	if policy == privacy.KeepOptions {
 		return result, nil
 	}
 
 	var closed []*Checkout
+	var closedIDs []rules.ID
 	now := s.earliestNow()
 	for _, c := range checkouts {
 		switch {
 		case !c.HasOptions():
 		case c.closed(now):
 			closed = append(closed, c)
+			closedIDs = append(closedIDs, rules.ID(c.ID))
 		default:
 			result.Kept = append(result.Kept, rules.ID(c.ID))
 		}
@@ -31,7 +67,7 @@ func (s *Service) EraseOptions(ctx context.Context, checkouts []*Checkout, polic
 
 	if policy == privacy.EraseUnneededOptions {
 		// A sale and its event are committed together, so a checkout that was closed before this read cannot be missed.
-		undelivered, err := s.Undelivered(ctx, IDsOf(closed))
+		undelivered, err := s.Undelivered(ctx, closedIDs)
 		if err != nil {
 			return result, err
 		}
@@ -55,29 +91,6 @@ func (s *Service) EraseOptions(ctx context.Context, checkouts []*Checkout, polic
 	return result, nil
 }
 
-// eraseOptionsOfRows is like [Service.EraseOptions]. A row that cannot be decoded counts as kept, because it must not prevent
-// the rest of an erasure.
-func (s *Service) eraseOptionsOfRows(ctx context.Context, rows []Row, policy privacy.OptionsPolicy) (privacy.Options, error) {
-	if policy == privacy.KeepOptions {
-		return privacy.Options{}, nil
-	}
-
-	var checkouts []*Checkout
-	var damaged []rules.ID
-	for _, row := range rows {
-		c, err := checkoutAt(row, s.earliestNow())
-		if err != nil {
-			damaged = append(damaged, rules.ID(row.ID))
-			continue
-		}
-		checkouts = append(checkouts, c)
-	}
-
-	result, err := s.EraseOptions(ctx, checkouts, policy)
-	result.Kept = append(result.Kept, damaged...)
-	return result, err
-}
-
 // stillStored returns those of the checkouts that an erasure has not deleted. After a failed read it assumes that the rest
 // exist, because the erasure is done, and a retry would not find them.
 func (s *Service) stillStored(ctx context.Context, ids []rules.ID) (found []rules.ID) {
@@ -92,14 +105,6 @@ func (s *Service) stillStored(ctx context.Context, ids []rules.ID) (found []rule
 		}
 	}
 	return found
-}
-
-// IDsOf returns the ids of checkouts.
-func IDsOf(checkouts []*Checkout) (ids []rules.ID) {
-	for _, c := range checkouts {
-		ids = append(ids, rules.ID(c.ID))
-	}
-	return ids
 }
 
 // closed reports whether it is too late to complete the checkout, except with a managed attempt that has ended.

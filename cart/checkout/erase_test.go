@@ -25,8 +25,12 @@ func (r *region) eraseCustomer(customer string) (privacy.Erasure, error) {
 }
 
 // export returns the checkouts in a customer's export.
-func (r *region) export(customer string) []*checkout.Checkout {
-	_, checkouts, _, err := r.ExportCustomer(r.ctx, customer)
+func (r *region) export(customer string) (checkouts []*checkout.Checkout) {
+	_, refs, _, err := r.ExportCustomer(r.ctx, customer)
+	err = r.Load(r.ctx, must(refs, err), func(c *checkout.Checkout) error {
+		checkouts = append(checkouts, c)
+		return nil
+	})
 	return must(checkouts, err)
 }
 

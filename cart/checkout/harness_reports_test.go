@@ -12,7 +12,15 @@ import (
 
 // These methods implement checkout.Reports for the in-memory ledger.
 
-func (l ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+func (l ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, bool, error) {
+	return l.page(ctx, "List", q, func(checkout.Row) bool { return true })
+}
+
+func (l ledger) OfCarts(ctx context.Context, carts []rules.ID, q checkout.Query) ([]checkout.Row, bool, error) {
+	return l.page(ctx, "OfCarts", q, func(r checkout.Row) bool { return slices.Contains(carts, r.Cart) })
+}
+
+func (l ledger) page(ctx context.Context, method string, q checkout.Query, keep func(checkout.Row) bool) ([]checkout.Row, bool, error) {
 	position := func(r checkout.Row) checkout.Position {
 		if q.ByCompletion() {
 			r.CreatedAt = r.CompletedAt
@@ -25,23 +33,32 @@ func (l ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, err
 		}
 		return cmp.Or(cmp.Compare(a.Created, b.Created), compareIDs(a.ID, b.ID))
 	}
-	return transact(ctx, l, "List", func() (rows []checkout.Row, _ error) {
+	all, err := transact(ctx, l, method, func() (rows []checkout.Row, _ error) {
 		for _, r := range l.rows {
 			inPeriod := r.State == checkout.Completed && !r.CompletedAt.Before(q.CompletedFrom) && (q.CompletedBefore.IsZero() || r.CompletedAt.Before(q.CompletedBefore))
-			if cmp.Or(q.Cart, r.Cart) == r.Cart && cmp.Or(q.Customer, r.Customer) == r.Customer && cmp.Or(q.State, r.State) == r.State &&
+			if keep(r.Row) && cmp.Or(q.Cart, r.Cart) == r.Cart && cmp.Or(q.Customer, r.Customer) == r.Customer && cmp.Or(q.State, r.State) == r.State &&
 				cmp.Or(q.OrderID, r.OrderID) == r.OrderID && (inPeriod || !q.ByCompletion()) && (q.After == nil || compare(position(r.Row), *q.After) > 0) {
 				rows = append(rows, r.Row)
 			}
 		}
 		slices.SortFunc(rows, func(a, b checkout.Row) int { return compare(position(a), position(b)) })
-		return rows[:min(len(rows), q.Limit)], nil
+		return rows, nil
 	})
+
+	size := 0
+	for i, r := range all {
+		if i == q.Limit || size >= checkout.PageBytes {
+			return all[:i], true, err
+		}
+		size += r.Size()
+	}
+	return all, false, err
 }
 
-func (l ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
-	return transact(ctx, l, "OfCarts", func() (rows []checkout.Row, _ error) {
+func (l ledger) GetAll(ctx context.Context, ids []checkout.ID) ([]checkout.Row, error) {
+	return transact(ctx, l, "GetAll", func() (rows []checkout.Row, _ error) {
 		for _, r := range l.rows {
-			if slices.Contains(carts, r.Cart) {
+			if slices.Contains(ids, r.ID) {
 				rows = append(rows, r.Row)
 			}
 		}

@@ -56,6 +56,11 @@ func (l routedLedger) Attribute(ctx context.Context, customer string, guests []r
 	return l.call(ctx, "Attribute", nil, func(ctx context.Context) error { return l.Ledger.Attribute(ctx, customer, guests) })
 }
 
-func (l routedLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	return transact(ctx, l.fake, "List", func() ([]checkout.Row, error) { return l.Ledger.List(context.WithoutCancel(ctx), q) })
+func (l routedLedger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, bool, error) {
+	var more bool
+	rows, err := transact(ctx, l.fake, "List", func() (rows []checkout.Row, err error) {
+		rows, more, err = l.Ledger.List(context.WithoutCancel(ctx), q)
+		return rows, err
+	})
+	return rows, err == nil && more, err
 }

@@ -64,11 +64,15 @@ type Sales interface {
 
 // Reports is the part of a [Ledger] that lists checkouts and tasks.
 type Reports interface {
-	// List returns the checkouts that match q, ordered by [Position].
-	List(ctx context.Context, q Query) ([]Row, error)
+	// List returns a page of the checkouts that match q, ordered by [Position], and reports whether more follow. A page ends
+	// early with the row that reaches [PageBytes], so a short page need not be the last. Only the last can be empty.
+	List(ctx context.Context, q Query) (rows []Row, more bool, err error)
 
-	// OfCarts returns all checkouts of the carts, in one round trip.
-	OfCarts(ctx context.Context, carts []rules.ID) ([]Row, error)
+	// OfCarts is like List, for the checkouts of several carts. It uses only q.After and q.Limit.
+	OfCarts(ctx context.Context, carts []rules.ID, q Query) (rows []Row, more bool, err error)
+
+	// GetAll returns those of the checkouts that exist, in any order. The caller must know that they fit in memory.
+	GetAll(ctx context.Context, ids []ID) ([]Row, error)
 
 	// UndeliveredSales returns those of the checkouts whose checkout.completed event is still in the outbox, even if it was
 	// given up.
@@ -77,6 +81,9 @@ type Reports interface {
 	// Tasks returns a page of the undelivered orders and open refunds, oldest first.
 	Tasks(ctx context.Context, q TaskQuery, now time.Time) (TaskPage, error)
 }
+
+// PageBytes limits the memory of a page of large checkouts, as measured by [Row.Size]. A ledger may add a few bytes per row.
+const PageBytes = 4 << 20
 
 // ErrIncomplete is returned by a ledger that may have lost a checkout, or the latest change to it.
 var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")

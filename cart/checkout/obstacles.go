@@ -24,11 +24,12 @@ func (s *Service) PendingPayments(ctx context.Context, id rules.ID, state *rules
 		return nil, err
 	}
 	for _, cart := range carts {
-		some, err := s.listAll(ctx, Query{Cart: cart, PaymentState: PaymentPending})
-		if err != nil {
-			return nil, err
+		for c, err := range s.All(ctx, Query{Cart: cart, PaymentState: PaymentPending}) {
+			if err != nil {
+				return nil, err
+			}
+			pending = append(pending, c)
 		}
-		pending = append(pending, some...)
 	}
 	return pending, nil
 }
@@ -39,13 +40,17 @@ const recentCheckouts = 10
 // LatestPayment returns the payment attempt of the newest checkout of a cart that has one. It returns nil if no recent checkout
 // does. It does not check access.
 func (s *Service) LatestPayment(ctx context.Context, id rules.ID) (*Payment, error) {
-	recent, _, err := s.List(ctx, Query{Cart: id, NewestFirst: true, Limit: recentCheckouts})
-	for _, c := range recent {
-		if c.Payment != nil {
+	read := 0
+	for c, err := range s.All(ctx, Query{Cart: id, NewestFirst: true, Limit: recentCheckouts}) {
+		if err != nil {
+			return nil, err
+		}
+		read++
+		if c.Payment != nil || read == recentCheckouts {
 			return c.Payment, nil
 		}
 	}
-	return nil, err
+	return nil, nil
 }
 
 // Shortages returns the messages with which [Service.Open] would reject the cart id because holds do not fit. q is the result

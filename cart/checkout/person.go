@@ -14,61 +14,7 @@ import (
 
 // This file loads the facts from which package privacy decides whose data a cart or checkout is.
 
-// OfCarts returns all checkouts of the given carts, oldest first. It does not check access.
-func (s *Service) OfCarts(ctx context.Context, carts []rules.ID) (_ []*Checkout, err error) {
-	defer s.counts.countOutcome(&err)
-	rows, err := s.rowsOfCarts(ctx, carts)
-	if err != nil {
-		return nil, err
-	}
-	return s.decodeAll(ctx, slices.SortedFunc(slices.Values(rows), compareRows))
-}
-
-func (s *Service) rowsOfCarts(ctx context.Context, carts []rules.ID) (all []Row, _ error) {
-	for some := range slices.Chunk(carts, batchSize) {
-		err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
-			rows, err := s.ledger.OfCarts(ctx, some)
-			all = append(all, rows...)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-// listRows returns all pages of a query that has the default order.
-func listRows(ctx context.Context, q Query, list func(context.Context, Query) ([]Row, error)) (all []Row, _ error) {
-	q.Limit = defaultPage
-	for {
-		page, err := list(ctx, q)
-		all = append(all, page...)
-		if err != nil || len(page) < q.Limit {
-			return all, err
-		}
-		q.After = new(q.position(page[len(page)-1].Head))
-	}
-}
-
-func (s *Service) decodeAll(ctx context.Context, rows []Row) (all []*Checkout, _ error) {
-	now := s.earliestNow()
-	for _, row := range rows {
-		c, err := checkoutAt(row, now)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, c)
-	}
-	for some := range slices.Chunk(all, defaultPage) {
-		if err := s.setSoldBy(WithPriority(ctx, PriorityReport), some...); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-func compareRows(a, b Row) int {
+func compareRefs(a, b Ref) int {
 	return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), bytes.Compare(a.ID[:], b.ID[:]))
 }
 
@@ -80,7 +26,8 @@ func (h Head) facts() privacy.Checkout {
 // prevent an erasure.
 type person struct {
 	*privacy.CustomerHistory
-	rows map[ID]Row
+	refs   map[ID]Ref
+	finder Finder
 }
 
 // loadPerson loads a customer, and every id that was merged into it, directly or not.
@@ -96,7 +43,7 @@ func (s *Service) loadPerson(ctx context.Context, customer string) (*person, err
 }
 
 func (s *Service) newPerson(customer string) *person {
-	return &person{privacy.NewCustomerHistory(customer, s.carts.Moment()), make(map[ID]Row)}
+	return &person{CustomerHistory: privacy.NewCustomerHistory(customer, s.carts.Moment()), refs: make(map[ID]Ref)}
 }
 
 // loadMissing adds the accounts that p's history still needs.
@@ -122,39 +69,41 @@ func (s *Service) loadAccount(ctx context.Context, p *person, customer string) (
 	if err != nil {
 		return err
 	}
-	own, err := listRows(ctx, Query{Customer: customer}, s.listPage)
-	if err != nil {
-		return err
+	for row, err := range s.rows(ctx, Query{Customer: customer}) {
+		if err == nil {
+			err = s.addCheckout(ctx, p, a, row)
+		}
+		if err != nil {
+			return err
+		}
 	}
+
 	guests, err := s.known(ctx, sortedGuests(a))
 	if err != nil {
 		return err
 	}
-	ofGuests, err := s.rowsOfCarts(ctx, guests)
-	if err != nil {
-		return err
-	}
-	ofGuests = slices.DeleteFunc(ofGuests, func(r Row) bool { return r.Customer == customer }) // attributed, and so among own
-	for _, row := range slices.Concat(own, ofGuests) {
-		facts := row.facts()
-		facts.OnCustomerCart = row.Customer != customer && s.isOnCustomerCart(row)
-		facts.RivalClaim, err = s.mayBeOfRivalClaim(ctx, row)
+	for row, err := range s.rowsOfCarts(ctx, guests) {
+		if err == nil && row.Customer != customer { // otherwise it is attributed, and was added above
+			err = s.addCheckout(ctx, p, a, row)
+		}
 		if err != nil {
 			return err
 		}
-		a.Checkouts = append(a.Checkouts, facts)
-		p.rows[row.ID] = row
 	}
 	p.Add(a)
 	return nil
 }
 
-func (s *Service) listPage(ctx context.Context, q Query) (rows []Row, err error) {
-	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
-		rows, err = s.ledger.List(ctx, q)
+func (s *Service) addCheckout(ctx context.Context, p *person, a *privacy.Account, row Row) (err error) {
+	facts := row.facts()
+	facts.OnCustomerCart = row.Customer != a.Customer && s.isOnCustomerCart(row)
+	facts.RivalClaim, err = s.mayBeOfRivalClaim(ctx, row)
+	if err != nil {
 		return err
-	})
-	return rows, err
+	}
+	a.Checkouts = append(a.Checkouts, facts)
+	p.refs[row.ID] = p.finder.ref(row)
+	return nil
 }
 
 func (s *Service) isOnCustomerCart(row Row) bool {
@@ -173,15 +122,15 @@ func sortedGuests(a *privacy.Account) []rules.ID {
 	return slices.SortedFunc(maps.Keys(a.Guests()), compareCarts)
 }
 
-// rowsOf returns the checkouts that have an owner, oldest first.
-func (p *person) rowsOf(owner privacy.Owner) (rows []Row) {
-	for _, row := range p.rows {
-		if p.OwnerOf(row.facts()) == owner {
-			rows = append(rows, row)
+// checkoutsOf returns the checkouts that have an owner, oldest first.
+func (p *person) checkoutsOf(owner privacy.Owner) (refs []Ref) {
+	for _, r := range p.refs {
+		if p.OwnerOf(r.facts()) == owner {
+			refs = append(refs, r)
 		}
 	}
-	slices.SortFunc(rows, compareRows)
-	return rows
+	slices.SortFunc(refs, compareRefs)
+	return refs
 }
 
 // cartsOf returns the distinct stored carts that have an owner, beginning with those of the customer's own id.
@@ -202,13 +151,12 @@ func (p *person) idsOf(owner privacy.Owner) (ids privacy.IDs) {
 	for _, c := range p.cartsOf(owner) {
 		ids.Carts = append(ids.Carts, c.ID)
 	}
-	for _, row := range p.rowsOf(owner) {
-		isErased := len(row.Personal) == 0
-		if owner == privacy.Own || !isErased {
-			ids.Checkouts = append(ids.Checkouts, rules.ID(row.ID))
+	for _, r := range p.checkoutsOf(owner) {
+		if owner == privacy.Own || !r.erased {
+			ids.Checkouts = append(ids.Checkouts, rules.ID(r.ID))
 		}
 		if owner == privacy.Own {
-			ids.Carts = append(ids.Carts, row.Cart) // it may be purged
+			ids.Carts = append(ids.Carts, r.Cart) // it may be purged
 		}
 	}
 	return ids

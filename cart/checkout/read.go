@@ -1,13 +1,11 @@
 package checkout
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"cartd/cart"
-	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/rules/handoff"
 )
@@ -188,149 +186,4 @@ func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	}
 	c.setHead(row.Head, now)
 	return c, nil
-}
-
-// Query selects the checkouts that match all of its filters. A filter with the zero value imposes no restriction.
-type Query struct {
-	Cart     rules.ID
-	Customer string
-	State    State
-	After    *Position
-	Limit    int // must be at least 1 for [Reports.List]
-
-	OrderID string
-	// Email selects by email address, in any letter case or Unicode form. [Service.List] applies it, so a [Ledger] need not.
-	Email string
-	// CompletedFrom (inclusive) and CompletedBefore (exclusive) select sales by their completion time. If either is set,
-	// the list is ordered by that time.
-	CompletedFrom, CompletedBefore time.Time
-	NewestFirst                    bool // reverses the order
-	// PaymentState selects by the state of [Checkout.Payment]. Like Email, it is applied by [Service.List].
-	PaymentState PaymentState
-	// PaymentReference selects by the reference of any payment attempt. It is applied by [Service.List] too.
-	PaymentReference string
-}
-
-// Position is a pagination cursor. Checkouts are listed by time, oldest first, and then by id.
-type Position struct {
-	Created int64 // Unix milliseconds of the creation, or of the completion if [Query.ByCompletion]
-	ID      ID
-}
-
-// ByCompletion reports whether q filters and orders checkouts by their completion time.
-func (q Query) ByCompletion() bool { return !q.CompletedFrom.IsZero() || !q.CompletedBefore.IsZero() }
-
-func (q Query) position(h Head) Position {
-	if q.ByCompletion() {
-		return Position{h.CompletedAt.UnixMilli(), h.ID}
-	}
-	return Position{h.CreatedAt.UnixMilli(), h.ID}
-}
-
-// defaultPage is the page size for a query without a limit.
-const defaultPage = 100
-
-// List returns one page of the checkouts that match q, and the position at which the next page starts, or nil after the
-// last page. It does not check access. The default page size is 100. With q.Email, q.PaymentState or q.PaymentReference,
-// any page can be short or empty.
-func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
-	defer s.counts.countOutcome(&err)
-	if q.Email != "" || q.PaymentState != "" || q.PaymentReference != "" {
-		return s.listMatching(ctx, q)
-	}
-	return s.list(ctx, q)
-}
-
-// listAll returns all pages of a list.
-func (s *Service) listAll(ctx context.Context, q Query) (all []*Checkout, err error) {
-	for more := true; more; more = q.After != nil {
-		var page []*Checkout
-		page, q.After, err = s.List(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, page...)
-	}
-	return all, nil
-}
-
-// One page of listMatching examines up to searchBatches times searchBatch checkouts.
-const searchBatches, searchBatch = 10, 500
-
-// matches reports whether c passes the filters that a ledger need not apply. emails are the spellings of q.Email.
-func (q Query) matches(c *Checkout, emails privacy.Spellings) bool {
-	sameEmail := c.Email != nil && emails.Has(*c.Email)
-	if q.Email != "" && !sameEmail {
-		return false
-	}
-	if q.PaymentReference != "" && !c.hasReference(q.PaymentReference) {
-		return false
-	}
-	samePaymentState := c.Payment != nil && c.Payment.State == q.PaymentState
-	return q.PaymentState == "" || samePaymentState
-}
-
-// listMatching is like list, and also applies [Query.matches].
-func (s *Service) listMatching(ctx context.Context, q Query) (page []*Checkout, _ *Position, err error) {
-	limit := cmp.Or(max(q.Limit, 0), defaultPage)
-	q.Limit = searchBatch
-	emails := privacy.SpellingsOf(q.Email)
-	for range searchBatches {
-		var batch []*Checkout
-		batch, q.After, err = s.list(ctx, q)
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, c := range batch {
-			if !q.matches(c, emails) {
-				continue
-			}
-			if len(page) == limit {
-				return page, new(q.position(page[limit-1].Head)), nil
-			}
-			page = append(page, c)
-		}
-		if q.After == nil {
-			break
-		}
-	}
-	return page, q.After, nil
-}
-
-func (s *Service) list(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
-	now := s.earliestNow()
-	// Expire overdue checkouts first, so that the filter matches the reported states.
-	for more := q.State == Open || q.State == Expired; more; {
-		more, err = s.expire(ctx, now)
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-	limit := q.Limit
-	if limit <= 0 {
-		limit = defaultPage
-	}
-	q.Limit = limit + 1
-	var rows []Row
-	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
-		rows, err = s.ledger.List(ctx, q)
-		return err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(rows) > limit {
-		rows, next = rows[:limit], new(q.position(rows[limit-1].Head))
-	}
-	for _, row := range rows {
-		c, err := checkoutAt(row, now)
-		if err != nil {
-			return nil, nil, err
-		}
-		page = append(page, c)
-	}
-	if err := s.setSoldBy(WithPriority(ctx, PriorityReport), page...); err != nil {
-		return nil, nil, err
-	}
-	return page, next, nil
 }

@@ -31,12 +31,14 @@ func (s *Service) AttributeGuests(ctx context.Context, customerCart *rules.State
 	}
 	customer, _ := rules.CustomerOf(customerCart)
 	for _, id := range known {
-		checkouts, err := s.listAll(ctx, Query{Cart: id})
-		if err != nil {
-			return nil, err
-		}
-		if slices.ContainsFunc(checkouts, func(c *Checkout) bool { return c.Customer != customer }) {
-			left = append(left, id)
+		for row, err := range s.rows(ctx, Query{Cart: id}) {
+			if err != nil {
+				return nil, err
+			}
+			if row.Customer != customer {
+				left = append(left, id)
+				break
+			}
 		}
 	}
 	return left, nil
@@ -54,12 +56,11 @@ func (s *Service) attribute(ctx context.Context, customerCart *rules.State, gues
 
 // attributable returns the guest carts that are not kept from the owner of customerCart.
 func (s *Service) attributable(ctx context.Context, customerCart *rules.State, guests []rules.ID) (own []rules.ID, _ error) {
-	rows, err := s.rowsOfCarts(ctx, guests)
-	if err != nil {
-		return nil, err
-	}
 	contested := make(map[rules.ID]bool)
-	for _, row := range rows {
+	for row, err := range s.rowsOfCarts(ctx, guests) {
+		if err != nil {
+			return nil, err
+		}
 		isRival, err := s.mayBeOfRivalClaim(ctx, row)
 		if err != nil {
 			return nil, err

@@ -26,6 +26,9 @@ type Row struct {
 	Watches []Watch `json:",omitempty"`
 }
 
+// Size returns the bytes of the row's offer. The other fields are small.
+func (r Row) Size() int { return len(r.Goods) + len(r.Personal) }
+
 // rowFormat is the first byte of Row.Goods and Row.Personal. It is followed by msgpack with structs encoded as arrays,
 // so any change to the fields of goods, personal or their nested types requires a new format. New fields go into
 // the extensions that follow (see goodsExtension).

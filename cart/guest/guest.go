@@ -25,16 +25,35 @@ type Service struct {
 
 // Data is the stored data of a guest.
 type Data struct {
-	Carts     []store.Listed // without the contents that may be another person's
-	Checkouts []*checkout.Checkout
+	Carts     []rules.ID // see [Service.EachCart]
+	Checkouts []checkout.Ref
 	Reminders []privacy.Reminder
 	Uncertain privacy.IDs // neither exported nor erased
 
 	// SameAddress is erased, but not exported. See [privacy.GuestShare].
-	SameAddress []*checkout.Checkout
+	SameAddress []checkout.Ref
 
-	exclusive []rules.ID     // the carts, stored or purged, that can be erased whole
-	parts     []store.Listed // the guest's parts of the other carts
+	exclusive []rules.ID // the carts, stored or purged, that can be erased whole
+	shared    []rules.ID // the other carts in which the guest has a part
+
+	// A guest's carts need not fit in memory. Only the first shares are kept, and the others are derived again when needed.
+	kept      []cartShare
+	keptSize  int
+	dropped   []match
+	spellings privacy.Spellings
+}
+
+// cartShare has the states of a [privacy.GuestShare]. Each may be nil.
+type cartShare struct {
+	id            rules.ID
+	visible, part *rules.State
+}
+
+func shareOf(c *record, share privacy.GuestShare) cartShare {
+	if c.isCustomerCart() {
+		return cartShare{id: c.id}
+	}
+	return cartShare{c.id, share.Visible, share.Part}
 }
 
 // Empty reports whether nothing was found.
@@ -42,10 +61,7 @@ func (d Data) Empty() bool { return len(d.Carts)+len(d.Checkouts)+len(d.Reminder
 
 // Affected returns the carts and checkouts that an erasure changes. A cart may be listed repeatedly.
 func (d Data) Affected() (ids privacy.IDs) {
-	ids.Carts = slices.Clone(d.exclusive)
-	for _, c := range d.parts {
-		ids.Carts = append(ids.Carts, c.ID)
-	}
+	ids.Carts = slices.Concat(d.exclusive, d.shared)
 	for _, c := range slices.Concat(d.Checkouts, d.SameAddress) {
 		ids.Carts, ids.Checkouts = append(ids.Carts, c.Cart), append(ids.Checkouts, rules.ID(c.ID))
 	}
@@ -73,10 +89,7 @@ func (s Service) Find(ctx context.Context, email string) (Data, error) {
 
 // addUncertain lists the data of a similar address as uncertain, unless an erasure of d covers it.
 func (d *Data) addUncertain(similar Data) {
-	carts := slices.Clone(similar.Uncertain.Carts)
-	for _, c := range similar.Carts {
-		carts = append(carts, c.ID)
-	}
+	carts := slices.Concat(similar.Uncertain.Carts, similar.Carts)
 	for _, r := range similar.Reminders {
 		carts = append(carts, r.Cart)
 	}
@@ -102,15 +115,14 @@ func appendNew(list, ids, except []rules.ID) []rules.ID {
 
 // find returns the data that is stored under the spellings of an address.
 func (s Service) find(ctx context.Context, email string) (d Data, err error) {
-	found, err := s.load(ctx, email)
+	matches, err := s.search(ctx, email)
 	if err != nil {
 		return Data{}, err
 	}
-	spellings := privacy.SpellingsOf(email)
-	for _, c := range found {
-		if err := d.add(c, c.history().Share(spellings)); err != nil {
-			return Data{}, err
-		}
+	d.spellings = privacy.SpellingsOf(email)
+	err = s.load(ctx, matches, new(checkout.Finder), func(c *record) error { return d.add(c, c.history().Share(d.spellings)) })
+	if err != nil {
+		return Data{}, err
 	}
 	return d, nil
 }
@@ -139,14 +151,65 @@ func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
 	d.Uncertain.Carts = append(d.Uncertain.Carts, share.Uncertain.Carts...)
 	d.Uncertain.Checkouts = append(d.Uncertain.Checkouts, share.Uncertain.Checkouts...)
 	if share.Visible != nil {
-		d.Carts = append(d.Carts, store.Listed{ID: c.id, State: share.Visible})
+		d.Carts = append(d.Carts, c.id)
 	}
 	if share.Exclusive {
 		d.exclusive = append(d.exclusive, c.id)
 	} else if share.Part != nil {
-		d.parts = append(d.parts, store.Listed{ID: c.id, State: share.Part})
+		d.shared = append(d.shared, c.id)
+	}
+	switch {
+	case share.Visible == nil && share.Part == nil:
+	case d.keptSize < store.PageBytes:
+		d.kept = append(d.kept, shareOf(c, share))
+		d.keptSize += sizeOf(c.state)
+	default:
+		d.dropped = append(d.dropped, c.match)
 	}
 	return nil
+}
+
+// EachCart calls visit for the guest's carts, without the contents that may be another person's.
+func (s Service) EachCart(ctx context.Context, d Data, visit func(store.Listed) error) error {
+	show := func(c cartShare) error {
+		if c.visible == nil {
+			return nil
+		}
+		return visit(store.Listed{ID: c.id, State: c.visible})
+	}
+	for _, c := range d.kept {
+		if err := show(c); err != nil {
+			return err
+		}
+	}
+	return s.reload(ctx, d, d.Carts, show)
+}
+
+// reload derives the shares of those of the carts that d has dropped, and calls visit for each.
+func (s Service) reload(ctx context.Context, d Data, carts []rules.ID, visit func(cartShare) error) error {
+	wanted := make(map[rules.ID]bool)
+	for _, id := range carts {
+		wanted[id] = true
+	}
+	matches := slices.DeleteFunc(slices.Clone(d.dropped), func(m match) bool { return !wanted[m.id] })
+	return s.load(ctx, matches, new(checkout.Finder), func(c *record) error {
+		return visit(shareOf(c, c.history().Share(d.spellings)))
+	})
+}
+
+// eraseParts removes the guest's parts of the carts that cannot be erased whole.
+func (s Service) eraseParts(ctx context.Context, d Data, want store.Durability) error {
+	erase := func(ctx context.Context, c cartShare) error {
+		if c.part == nil {
+			return nil
+		}
+		_, err := s.Carts.ClearPersonal(ctx, store.Listed{ID: c.id, State: c.part}, want)
+		return err
+	}
+	if err := forEach(ctx, storeCalls, d.kept, erase); err != nil {
+		return err
+	}
+	return s.reload(ctx, d, d.shared, func(c cartShare) error { return erase(ctx, c) })
 }
 
 // Erase erases the result of [Service.Find]. After an error, the caller must repeat both calls. The steps are ordered so that
@@ -154,10 +217,7 @@ func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
 func (s Service) Erase(ctx context.Context, d Data, options privacy.OptionsPolicy, want store.Durability) (privacy.Erasure, error) {
 	result := privacy.Erasure{Affected: d.Affected(), Uncertain: d.Uncertain}
 	// This precedes the options, because lines without them have other ids, and would no longer count as sold.
-	err := forEach(ctx, storeCalls, d.parts, func(ctx context.Context, part store.Listed) error {
-		_, err := s.Carts.ClearPersonal(ctx, part, want)
-		return err
-	})
+	err := s.eraseParts(ctx, d, want)
 	if err != nil {
 		return result, err
 	}

@@ -5,29 +5,49 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/privacy"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // record is all that is stored about one cart, except other people's reminders.
 type record struct {
-	id        rules.ID
+	match
 	state     *rules.State // nil if the cart is erased or purged
 	target    *rules.State // the existing customer's cart that it was merged into, or nil
-	checkouts []*checkout.Checkout
-	reminders []privacy.Reminder
+	checkouts []checkout.Ref
+	facts     []privacy.Checkout // of checkouts
 }
 
 func (r *record) isCustomerCart() bool {
 	return r.state != nil && rules.KindOf(r.state) == rules.CustomerCart
 }
 
-// load returns the carts that have an email address, or have a checkout or a reminder with it.
-func (s Service) load(ctx context.Context, email string) (records []*record, _ error) {
+// size estimates the memory of the record's carts.
+func (r *record) size() int { return sizeOf(r.state) + sizeOf(r.target) }
+
+func sizeOf(state *rules.State) int {
+	if state == nil {
+		return 0
+	}
+	return store.Listed{State: state}.Size()
+}
+
+// match is a cart that has an email address, or has a checkout or a reminder with it.
+type match struct {
+	id        rules.ID
+	reminders []privacy.Reminder
+}
+
+// search returns the distinct matches of an email address.
+func (s Service) search(ctx context.Context, email string) (matches []match, _ error) {
 	ids, err := s.searchCarts(ctx, email)
 	if err != nil {
 		return nil, err
@@ -36,26 +56,76 @@ func (s Service) load(ctx context.Context, email string) (records []*record, _ e
 	if err != nil {
 		return nil, err
 	}
-	byID := make(map[rules.ID]*record)
-	var distinct []rules.ID
-	for _, id := range slices.Concat(ids, inLedger) {
-		if byID[id] == nil {
-			byID[id] = &record{id: id}
-			records, distinct = append(records, byID[id]), append(distinct, id)
+
+	byCart := make(map[rules.ID][]privacy.Reminder)
+	for _, r := range reminders {
+		byCart[r.Cart] = append(byCart[r.Cart], r)
+	}
+	for _, id := range appendNew(nil, slices.Concat(ids, inLedger), nil) {
+		matches = append(matches, match{id, byCart[id]})
+	}
+	return matches, nil
+}
+
+// load calls visit with the record of each match, in order. It holds about one page of carts at a time.
+func (s Service) load(ctx context.Context, matches []match, finder *checkout.Finder, visit func(*record) error) error {
+	for len(matches) > 0 {
+		page, err := s.loadPage(ctx, matches)
+		if err != nil {
+			return err
+		}
+		matches = matches[len(page):]
+
+		// The checkouts come last, so that they include every order that the states reflect.
+		if err := s.loadCheckouts(ctx, page, finder); err != nil {
+			return err
+		}
+		for _, r := range page {
+			if err := visit(r); err != nil {
+				return err
+			}
 		}
 	}
-	for _, r := range reminders {
-		byID[r.Cart].reminders = append(byID[r.Cart].reminders, r)
+	return nil
+}
+
+// loadPage returns the records of the first matches, without checkouts. It starts no more loads once they have reached
+// [store.PageBytes].
+func (s Service) loadPage(ctx context.Context, matches []match) (page []*record, _ error) {
+	var size atomic.Int64
+	calls, failed := errgroup.WithContext(context.WithoutCancel(ctx))
+	calls.SetLimit(storeCalls)
+	for _, m := range matches {
+		if failed.Err() != nil || size.Load() >= store.PageBytes {
+			break
+		}
+		r := &record{match: m}
+		page = append(page, r)
+		calls.Go(func() error {
+			err := s.loadStates(ctx, r)
+			size.Add(int64(r.size()))
+			return err
+		})
 	}
-	if err := forEach(ctx, storeCalls, records, s.loadStates); err != nil || s.Checkouts == nil {
-		return records, err
+	return page, calls.Wait()
+}
+
+func (s Service) loadCheckouts(ctx context.Context, page []*record, finder *checkout.Finder) error {
+	if s.Checkouts == nil {
+		return nil
 	}
-	// The checkouts come last, so that they include every order that the states reflect.
-	checkouts, err := s.Checkouts.OfCarts(ctx, distinct)
-	for _, c := range checkouts {
-		byID[c.Cart].checkouts = append(byID[c.Cart].checkouts, c)
+
+	byID := make(map[rules.ID]*record)
+	var ids []rules.ID
+	for _, r := range page {
+		byID[r.id] = r
+		ids = append(ids, r.id)
 	}
-	return records, err
+	return s.Checkouts.OfCarts(ctx, ids, finder, func(ref checkout.Ref, c *checkout.Checkout) {
+		r := byID[c.Cart]
+		r.checkouts = append(r.checkouts, ref)
+		r.facts = append(r.facts, factsOf(c))
+	})
 }
 
 func (s Service) searchCarts(ctx context.Context, email string) (ids []rules.ID, _ error) {
@@ -81,17 +151,12 @@ func (s Service) searchLedger(ctx context.Context, email string) (carts []rules.
 		return nil, nil, nil
 	}
 	const pageSize = 500
-	q := checkout.Query{Email: email, Limit: pageSize}
-	for more := true; more; more = q.After != nil {
-		var page []*checkout.Checkout
-		page, q.After, err = s.Checkouts.List(ctx, q)
+	for c, err := range s.Checkouts.All(ctx, checkout.Query{Email: email, Limit: pageSize}) {
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, c := range page {
-			if c.Customer == "" {
-				carts = append(carts, c.Cart)
-			}
+		if c.Customer == "" {
+			carts = append(carts, c.Cart)
 		}
 	}
 	reminders, err := s.Checkouts.Reminders(ctx, email)
@@ -120,16 +185,13 @@ func (s Service) inspect(ctx context.Context, id rules.ID) (*rules.State, error)
 }
 
 func (r *record) history() privacy.GuestHistory {
-	h := privacy.GuestHistory{ID: r.id, State: r.state, Target: r.target}
+	h := privacy.GuestHistory{ID: r.id, State: r.state, Target: r.target, Checkouts: r.facts}
 	if r.target != nil {
 		login, ok := rules.LoginTime(r.target, r.id)
 		if !ok {
 			login = r.state.Lifetime.Updated.Time() // the login is normally the last write
 		}
 		h.Login = login
-	}
-	for _, c := range r.checkouts {
-		h.Checkouts = append(h.Checkouts, factsOf(c))
 	}
 	for _, reminder := range r.reminders {
 		var reported struct {

@@ -117,7 +117,7 @@ func TestRemovedDirectoryIsNotCreatedAgain(t *testing.T) {
 func prepareSale(t *testing.T, n *Node) (complete func(*Node)) {
 	t.Helper()
 	mustOpenCheckout(t, n)
-	open, err := n.sales.ledger.List(t.Context(), checkout.Query{State: checkout.Open, Limit: 1})
+	open, _, err := n.sales.ledger.List(t.Context(), checkout.Query{State: checkout.Open, Limit: 1})
 	mustSucceed(t, err)
 
 	return func(n *Node) {

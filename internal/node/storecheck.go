@@ -115,7 +115,7 @@ func hasSales(ctx context.Context, l *sqlledger.Ledger, openErr error) (bool, er
 		return false, openErr
 	}
 
-	sales, err := l.List(ctx, checkout.Query{State: checkout.Completed, Limit: 1})
+	sales, _, err := l.List(ctx, checkout.Query{State: checkout.Completed, Limit: 1})
 	return len(sales) > 0, errors.Join(err, l.Close())
 }
 

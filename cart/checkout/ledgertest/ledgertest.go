@@ -31,8 +31,9 @@ func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
 func RunWithoutAdditions(t *testing.T, open func(*testing.T) checkout.Ledger) {
 	run(t, open, map[string]func(Shop){
 		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel, "SoldBy": soldBy,
-		"List": list, "ListFilters": listFilters, "OfCarts": ofCarts, "UndeliveredOrders": undeliveredOrders,
-		"Known": known, "Attribute": attribute, "Reminders": reminders,
+		"List": list, "ListFilters": listFilters, "ListLarge": listLarge, "OfCarts": ofCarts, "GetAll": getAll,
+		"UndeliveredOrders": undeliveredOrders,
+		"Known":             known, "Attribute": attribute, "Reminders": reminders,
 		"Erase": erase, "ErasureMarker": erasureMarker, "EraseGuests": eraseGuests, "EraseCheckouts": eraseCheckouts,
 		"Due": due, "Abandon": abandon, "Purge": purge,
 		"RacingOpenings": racingOpenings, "RacingSales": racingSales, "RacingErasure": racingErasure,
@@ -202,7 +203,7 @@ func racingOpenings(s Shop) {
 			}
 			ids[i] = s.Open(mine).Row.ID
 		})
-		rows, err := s.Ledger.List(s.Context(), checkout.Query{Cart: o.Row.Cart, Limit: racers})
+		rows, _, err := s.Ledger.List(s.Context(), checkout.Query{Cart: o.Row.Cart, Limit: racers})
 		s.Check(err)
 		s.Equal("rows and distinct returned ids", []int{len(rows), len(slices.Compact(ids[:]))}, []int{1, 1})
 	}
@@ -249,7 +250,7 @@ func racingErasure(s Shop) {
 				s.Check(err)
 			}
 		})
-		rows, err := s.Ledger.List(s.Context(), checkout.Query{Cart: id, Limit: racers})
+		rows, _, err := s.Ledger.List(s.Context(), checkout.Query{Cart: id, Limit: racers})
 		s.Check(err)
 		for _, row := range rows {
 			s.WantAnonymous(Offer{Opening: checkout.Opening{Row: row}})

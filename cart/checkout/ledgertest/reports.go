@@ -1,7 +1,10 @@
 package ledgertest
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -24,9 +27,48 @@ func ofCarts(s Shop) {
 	o := s.Buy(Fresh(""))
 	s.Buy(Fresh(""))
 
-	rows, err := s.Ledger.OfCarts(s.Context(), []rules.ID{o.Row.Cart, NewID()})
+	rows, more, err := s.Ledger.OfCarts(s.Context(), []rules.ID{o.Row.Cart, NewID()}, checkout.Query{Limit: 1})
 	s.Check(err)
 	s.Equal("checkouts", rows, []checkout.Row{s.Get(o)})
+	s.Equal("more", more, false)
+}
+
+func getAll(s Shop) {
+	o := s.Buy(Fresh(""))
+	s.Buy(Fresh(""))
+
+	rows, err := s.Ledger.GetAll(s.Context(), []checkout.ID{o.Row.ID, NewID()})
+	s.Check(err)
+	s.Equal("checkouts", rows, []checkout.Row{s.Get(o)})
+}
+
+// listLarge checks that a page ends with the row that reaches checkout.PageBytes, and says exactly whether more follow.
+func listLarge(s Shop) {
+	var carts []rules.ID
+	var stored []checkout.Row
+	for i, size := range []int{checkout.PageBytes, 0, checkout.PageBytes / 2, checkout.PageBytes / 2, checkout.PageBytes} {
+		o := Fresh("ann").again(time.Duration(i) * time.Second)
+		o.Row.Goods = append(o.Row.Goods, bytes.Repeat([]byte{0x80}, size)...) // an empty extension, and ignored bytes
+		s.Open(o)
+		carts = append(carts, o.Row.Cart)
+		stored = append(stored, s.Get(o))
+	}
+
+	ofCarts := func(ctx context.Context, q checkout.Query) ([]checkout.Row, bool, error) {
+		return s.Ledger.OfCarts(ctx, carts, q)
+	}
+	for _, list := range []func(context.Context, checkout.Query) ([]checkout.Row, bool, error){s.Ledger.List, ofCarts} {
+		q := checkout.Query{Limit: 9}
+		for i, want := range [][]checkout.Row{stored[:1], stored[1:4], stored[4:]} {
+			rows, more, err := list(s.Context(), q)
+			s.Check(err)
+			s.Equal("rows, and whether more follow", []any{len(rows), more}, []any{len(want), i < 2})
+			s.Equal("the rows are whole", reflect.DeepEqual(rows, want), true)
+
+			last := want[len(want)-1]
+			q.After = &checkout.Position{Created: last.CreatedAt.UnixMilli(), ID: last.ID}
+		}
+	}
 }
 
 func undeliveredOrders(s Shop) {
@@ -80,7 +122,7 @@ func list(s Shop) {
 		for _, o := range offers {
 			want = append(want, s.Get(o))
 		}
-		got, err := s.Ledger.List(s.Context(), q)
+		got, _, err := s.Ledger.List(s.Context(), q)
 		s.Check(err)
 		s.Equal(fmt.Sprintf("%+v", q), got, want)
 	}
@@ -123,14 +165,18 @@ func listFilters(s Shop) {
 
 func (s Shop) listOneByOne(q checkout.Query) (ids []checkout.ID) {
 	for q.Limit = 1; len(ids) < 10; {
-		rows, err := s.Ledger.List(s.Context(), q)
+		rows, more, err := s.Ledger.List(s.Context(), q)
 		s.Check(err)
 		if len(rows) == 0 {
+			s.Equal("rows before an empty page", len(ids), 0)
 			break
 		}
 		ids, q.After = append(ids, rows[0].ID), &checkout.Position{Created: rows[0].CreatedAt.UnixMilli(), ID: rows[0].ID}
 		if q.ByCompletion() {
 			q.After.Created = rows[0].CompletedAt.UnixMilli()
+		}
+		if !more {
+			break
 		}
 	}
 	return ids

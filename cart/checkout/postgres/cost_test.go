@@ -75,7 +75,7 @@ func (n node) findObstacles(paying ledgertest.Offer) {
 	cart := paying.Row.Cart
 	_, err := n.l.BeingPaid(n.Context(), []rules.ID{cart}, paying.Sale.Now)
 	n.Check(err)
-	rows, err := n.l.List(n.Context(), checkout.Query{Cart: cart, PaymentState: checkout.PaymentPending, Limit: 10})
+	rows, _, err := n.l.List(n.Context(), checkout.Query{Cart: cart, PaymentState: checkout.PaymentPending, Limit: 10})
 	n.Check(err)
 	n.Equal("pending checkouts", len(rows), 1)
 }

@@ -57,7 +57,7 @@ func TestReadsWaitForSynchronousStandby(t *testing.T) {
 		{"opening", func() error { _, err := n.l.Insert(ctx, opened.Opening); return err }},
 		{"read of the sale", func() error { _, err := n.l.Get(ctx, paid.Row.ID); return err }},
 		{"read of the erased checkout", func() error { _, err := n.l.Get(ctx, erased.Row.ID); return err }},
-		{"list", func() error { _, err := n.l.List(ctx, checkout.Query{Limit: 9}); return err }},
+		{"list", func() error { _, _, err := n.l.List(ctx, checkout.Query{Limit: 9}); return err }},
 		{"second sale", func() error { _, _, err := n.l.Sell(ctx, rival.Sale); return err }},
 		{"rival", func() error { _, err := n.l.SoldBy(ctx, []checkout.Row{rival.Row}); return err }},
 		{"sold entries", func() error { _, err := n.l.Survey(ctx, checkout.Inquiry{Keys: paid.Sale.Keys, Now: now}); return err }},

@@ -47,7 +47,7 @@ func openDatabase(t *testing.T) *database {
 func TestQueriesUseTheSelectiveIndex(t *testing.T) {
 	p := planner{openDatabase(t), new(strings.Builder)}
 	l, o := sqlledger.New(p, sqlledger.Options{}, nil), ledgertest.Fresh("ann")
-	list := func(q checkout.Query) error { _, err := l.List(t.Context(), q); return err }
+	list := func(q checkout.Query) error { _, _, err := l.List(t.Context(), q); return err }
 	for index, query := range map[string]func() error{
 		"cartd_ledger_checkouts_cart":     func() error { return list(checkout.Query{Cart: o.Row.Cart, State: checkout.Expired, Limit: 1}) },
 		"cartd_ledger_checkouts_customer": func() error { return list(checkout.Query{Customer: "ann", State: checkout.Expired, Limit: 1}) },
@@ -87,7 +87,7 @@ func TestListsAndSalesDoNotShareAConnection(t *testing.T) {
 	release()
 
 	defer occupy(d.db)()
-	rows, err := l.List(t.Context(), checkout.Query{Limit: 9})
+	rows, _, err := l.List(t.Context(), checkout.Query{Limit: 9})
 	s.Check(err)
 	s.Equal("listed", len(rows), 1)
 }
@@ -108,4 +108,44 @@ func TestPollsReadOnlyLiveWatches(t *testing.T) {
 			t.Errorf("%s does not use the index of live watches (error: %v): %s", name, err, p.plans)
 		}
 	}
+}
+
+// rowCounter counts the rows that statements yield.
+type rowCounter struct {
+	*database
+	rows *int
+}
+
+func (c rowCounter) Run(ctx context.Context, t sqlledger.Transaction) error {
+	err := c.database.Run(ctx, t)
+	for _, s := range t {
+		*c.rows += len(s.Rows)
+	}
+	return err
+}
+
+func (c rowCounter) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	return c.Run(ctx, t)
+}
+
+func TestPageByEmailDoesNotGrowWithTheList(t *testing.T) {
+	counter := rowCounter{openDatabase(t), new(int)}
+	l := sqlledger.New(counter, sqlledger.Options{}, nil)
+	s := ledgertest.Shop{TB: t, Ledger: l}
+	costAfterMore := func() int {
+		for range 300 {
+			s.Open(ledgertest.Fresh("ann"))
+		}
+		*counter.rows = 0
+		rows, more, err := l.List(t.Context(), checkout.Query{Email: "ann@example.com", Limit: 10})
+		s.Check(err)
+		s.Equal("rows, and whether more follow", []any{len(rows), more}, []any{10, true})
+		return *counter.rows
+	}
+	s.Equal("rows read for a page", costAfterMore(), costAfterMore())
+
+	// Too few nearby checkouts match, so this page needs the index.
+	rows, more, err := l.List(t.Context(), checkout.Query{Email: "ann@example.com", Limit: 600})
+	s.Check(err)
+	s.Equal("rows, and whether more follow", []any{len(rows), more}, []any{600, false})
 }

@@ -93,7 +93,7 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 		s.Equal("in any file after a vacuum", inFiles("*", "annabelle") || inFiles("*", "bartholomew"), false)
 
 		_, l = open(t, dir)
-		rows, err := l.List(t.Context(), checkout.Query{Customer: "cornelia", Limit: 99})
+		rows, _, err := l.List(t.Context(), checkout.Query{Customer: "cornelia", Limit: 99})
 		s.Check(err)
 		s.Equal("another customer's checkouts", len(rows), 20)
 	})

@@ -8,12 +8,21 @@ import (
 )
 
 // OfCarts implements [checkout.Reports].
-func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID) ([]checkout.Row, error) {
+func (l *Ledger) OfCarts(ctx context.Context, carts []rules.ID, q checkout.Query) (_ []checkout.Row, more bool, _ error) {
+	if l.notCreated() {
+		return nil, false, nil
+	}
+	ctx = checkout.WithPriority(ctx, checkout.PriorityReport)
+	return l.page(ctx, checkout.Query{After: q.After, Limit: q.Limit}, "cart", list(carts))
+}
+
+// GetAll implements [checkout.Reports].
+func (l *Ledger) GetAll(ctx context.Context, ids []checkout.ID) ([]checkout.Row, error) {
 	if l.notCreated() {
 		return nil, nil
 	}
 	var t Transaction
-	found := t.add(Args{"carts": list(carts)}, selectRows+"WHERE cart IN @carts")
+	found := t.add(Args{"ids": list(ids)}, selectRows+"WHERE id IN @ids")
 	if err := l.runConfirmed(checkout.WithPriority(ctx, checkout.PriorityReport), t); err != nil {
 		return nil, err
 	}

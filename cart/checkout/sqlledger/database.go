@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"cartd/cart/checkout"
 )
 
 // Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.
@@ -76,9 +78,6 @@ func (t Transaction) StoresPayments() bool {
 // pageSize is the number of rows per transaction in a long-running job.
 const pageSize = 100
 
-// pageBytes ends a page of large rows early. The row that reaches it is the last.
-const pageBytes = 4 << 20
-
 // table describes a table or subquery that can be scanned in key order.
 type table struct {
 	from    string
@@ -135,7 +134,7 @@ func (l *Ledger) rowsInPage(ctx context.Context, args Args, size, clauses string
 	var total int64
 	for i, r := range sizes {
 		total += as[int64](r[0])
-		if total >= pageBytes {
+		if total >= checkout.PageBytes {
 			return i + 1, nil
 		}
 	}

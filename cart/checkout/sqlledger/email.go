@@ -60,15 +60,45 @@ func withoutTrailer(personal []byte) []byte {
 	return personal[:end]
 }
 
+// The index of email addresses has no order, so a page that uses it costs as much as the address has checkouts. With
+// fewCandidates or more, a list therefore first looks for a full page among the next nearbyRows checkouts.
+const fewCandidates, nearbyRows = 256, 2000
+
 // emailCandidates is [Ledger.candidates] for an email address.
-func (l *Ledger) emailCandidates(ctx context.Context, email string) (_ []checkout.ID, complete bool, _ error) {
-	args := Args{"limit": int64(maxCandidates)}
+func (l *Ledger) emailCandidates(ctx context.Context, q checkout.Query) (_ []checkout.ID, complete bool, _ error) {
+	var hashes [][]byte
+	for _, spelling := range privacy.SpellingsOf(q.Email) {
+		hash := privacy.HashEmail(spelling)
+		hashes = append(hashes, hash[:])
+	}
+
+	ids, complete, err := l.indexedCandidates(ctx, hashes, fewCandidates)
+	if err != nil || complete {
+		return ids, complete, err
+	}
+
+	args, heads := headsStatement(q, "", nil)
+	args["limit"], args["hashes"], args["enough"] = int64(nearbyRows), hashes, int64(q.Limit)+1
+	nearby, err := l.run(ctx, args, "SELECT id FROM ("+heads+") AS cartd_ledger_checkouts WHERE "+mayHaveHash+
+		" ORDER BY "+orderOf(q, "")+" LIMIT @enough")
+	if err != nil || len(nearby) > q.Limit {
+		return asIDs[checkout.ID](nearby), true, err
+	}
+
+	return l.indexedCandidates(ctx, hashes, maxCandidates)
+}
+
+// mayHaveHash is the SQL condition for a checkout that is not erased, and has one of @hashes or none.
+const mayHaveHash = "(SELECT personal IS NOT NULL AND coalesce(" + emailHash + " IN @hashes, TRUE)" + itsOffer + ")"
+
+// indexedCandidates returns the checkouts that have one of the hashes or none. They are complete if there are fewer than limit.
+func (l *Ledger) indexedCandidates(ctx context.Context, hashes [][]byte, limit int) (_ []checkout.ID, complete bool, _ error) {
+	args := Args{"limit": int64(limit)}
 	var t Transaction
 	indexed := t.add(args, "SELECT 1 WHERE "+hasEmailIndex)
 	t.add(args, selectUnhashed)
-	for _, spelling := range privacy.SpellingsOf(email) {
-		hash := privacy.HashEmail(spelling)
-		t.add(Args{"hash": hash[:], "limit": int64(maxCandidates)}, selectHashed)
+	for _, hash := range hashes {
+		t.add(Args{"hash": hash, "limit": int64(limit)}, selectHashed)
 	}
 	if err := l.db.Run(ctx, t); err != nil {
 		return nil, false, err
@@ -77,7 +107,7 @@ func (l *Ledger) emailCandidates(ctx context.Context, email string) (_ []checkou
 	for _, found := range t[1:] {
 		ids = append(ids, asIDs[checkout.ID](found.Rows)...)
 	}
-	return ids, indexed.yielded() && len(ids) < maxCandidates, nil
+	return ids, indexed.yielded() && len(ids) < limit, nil
 }
 
 // hashEmails adds trailers to up to limit rows that older releases wrote, and reports whether more may remain.

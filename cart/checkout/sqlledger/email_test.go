@@ -29,7 +29,7 @@ func (s shop) purgeAll(now time.Time) {
 
 func (s shop) wantCandidates(email string, want int) {
 	s.Helper()
-	rows, err := s.l.List(s.Context(), checkout.Query{Email: email, Limit: 10})
+	rows, _, err := s.l.List(s.Context(), checkout.Query{Email: email, Limit: 10})
 	s.Check(err)
 	s.Equal("candidates for "+email, len(rows), want)
 }
@@ -102,7 +102,7 @@ func TestListPendingPayments(t *testing.T) {
 		s.Open(paying)
 		_, err := s.l.StartPayment(t.Context(), paying.Sale)
 		s.Check(err)
-		rows, err := s.l.List(t.Context(), checkout.Query{PaymentState: checkout.PaymentPending, Limit: 10})
+		rows, _, err := s.l.List(t.Context(), checkout.Query{PaymentState: checkout.PaymentPending, Limit: 10})
 		s.Check(err)
 		s.Equal("pending", rows, []checkout.Row{s.Get(paying)})
 	})

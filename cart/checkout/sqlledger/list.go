@@ -2,6 +2,7 @@ package sqlledger
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"time"
 
@@ -9,29 +10,53 @@ import (
 	"cartd/cart/rules"
 )
 
-// List returns the checkouts that match q, in the order that q asks for. It may also return checkouts with another email
-// address, payment state or reference.
-func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+// List implements [checkout.Reports]. It may also return checkouts with another email address, payment state or reference.
+func (l *Ledger) List(ctx context.Context, q checkout.Query) (_ []checkout.Row, more bool, _ error) {
 	contradictory := q.ByCompletion() && q.State != "" && q.State != checkout.Completed
 	if l.notCreated() || contradictory {
-		return nil, nil
+		return nil, false, nil
 	}
 	ctx = checkout.WithPriority(ctx, checkout.PriorityReport)
 	candidates, complete, err := l.candidates(ctx, q)
-	if err != nil {
-		return nil, err
+	switch {
+	case err != nil:
+		return nil, false, err
+	case !complete:
+		return l.page(ctx, q, "", nil)
+	case len(candidates) == 0:
+		return nil, false, nil
 	}
-	if !complete {
-		candidates = nil
-	} else if len(candidates) == 0 {
-		return nil, nil
-	}
+	return l.page(ctx, q, "id", list(candidates))
+}
+
+// selectPage completes the heads that the statement %[1]s yields in the order %[2]s. It reads no offer after those that reach
+// @bytes, and its last column says whether the row is whole.
+const selectPage = "SELECT " + headColumns + ", CASE WHEN fits THEN (SELECT goods" + itsOffer + ") END, " +
+	"CASE WHEN fits THEN (SELECT personal" + itsOffer + ") END, " +
+	itsAttempts + ", " + itsEarlierAttempts + ", " + itsWatches + ", " + isProcessing + ", fits FROM (" +
+	"SELECT " + headColumns + ", coalesce(sum(" + offerSize + ") OVER (" +
+	"ORDER BY %[2]s ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), 0) < @bytes AS fits " +
+	"FROM (%[1]s) AS cartd_ledger_checkouts) AS cartd_ledger_checkouts ORDER BY %[2]s"
+
+// page returns a page of the checkouts that [headsStatement] selects, and reports whether more follow.
+func (l *Ledger) page(ctx context.Context, q checkout.Query, column string, values [][]byte) (rows []checkout.Row, more bool, _ error) {
+	args, heads := headsStatement(q, column, values)
+	args["limit"] = int64(q.Limit) + 1
+	args["bytes"] = int64(checkout.PageBytes)
+
 	var t Transaction
-	found := t.add(listStatement(q, candidates...))
+	found := t.add(args, fmt.Sprintf(selectPage, heads, orderOf(q, "")))
 	if err := l.runConfirmed(ctx, t); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return asRows(found.Rows), nil
+
+	for _, r := range found.Rows {
+		if fits := asBool(r[len(r)-1]); !fits || len(rows) == q.Limit {
+			return rows, true, nil
+		}
+		rows = append(rows, asRow(r))
+	}
+	return rows, false, nil
 }
 
 // maxCandidates is the number of ids from which a list walks the checkouts in order, instead of sorting them.
@@ -43,14 +68,14 @@ const selectByReference = `SELECT checkout FROM cartd_ledger_payments WHERE refe
 	UNION ALL SELECT checkout FROM cartd_ledger_attempts WHERE reference = @reference AND reference <> '' LIMIT @limit`
 
 // candidates uses an index to find the checkouts that may have the reference, the email address or the payment state that q
-// asks for. The result is of no use unless it is complete.
+// asks for. The result is of no use unless it is complete, which means that it has all of the page and the row after it.
 func (l *Ledger) candidates(ctx context.Context, q checkout.Query) (_ []checkout.ID, complete bool, _ error) {
 	switch {
 	case q.PaymentReference != "":
 		rows, err := l.run(ctx, Args{"reference": q.PaymentReference, "limit": int64(maxCandidates)}, selectByReference)
 		return asIDs[checkout.ID](rows), len(rows) < maxCandidates, err
 	case q.Email != "":
-		return l.emailCandidates(ctx, q.Email)
+		return l.emailCandidates(ctx, q)
 	case q.PaymentState == checkout.PaymentPending:
 		args, statement := pendingStatement(q)
 		rows, err := l.run(ctx, args, statement)
@@ -84,13 +109,14 @@ func indexedFilters(q checkout.Query) (where string) {
 	return where
 }
 
-// listStatement returns the statement for q. If there are candidates, it reads no other checkouts.
-func listStatement(q checkout.Query, candidates ...checkout.ID) (Args, string) {
-	args := Args{"cart": q.Cart[:], "customer": q.Customer, "order": q.OrderID, "state": string(q.State), "limit": int64(q.Limit)}
+// headsStatement returns a statement that yields the first @limit heads that match q. If column is not empty, it reads only the
+// checkouts that have one of the values there.
+func headsStatement(q checkout.Query, column string, values [][]byte) (Args, string) {
+	args := Args{"cart": q.Cart[:], "customer": q.Customer, "order": q.OrderID, "state": string(q.State)}
 	where := ""
-	if len(candidates) > 0 {
-		args["ids"] = list(candidates)
-		where += " AND id IN @ids"
+	if column != "" {
+		args["values"] = values
+		where += " AND " + column + " IN @values"
 	}
 	where += indexedFilters(q)
 	selective := where != ""
@@ -101,25 +127,38 @@ func listStatement(q checkout.Query, candidates ...checkout.ID) (Args, string) {
 			where += " AND state <> 'completed'"
 		}
 	}
-	key, beyond, direction := "created_at", ">", ""
-	if q.NewestFirst {
-		beyond, direction = "<", " DESC"
-	}
-	if q.ByCompletion() {
-		key = "completed_at"
-		args["from"], args["before"] = completionRange(q)
-	}
+	unindexed := ""
 	if selective {
-		key += " + 0" // or the planner may walk a whole index by time, to avoid sorting a few rows
+		unindexed = " + 0" // or the planner may walk a whole index by time, to avoid sorting a few rows
+	}
+	key, beyond := timeColumn(q)+unindexed, ">"
+	if q.NewestFirst {
+		beyond = "<"
 	}
 	if q.ByCompletion() {
+		args["from"], args["before"] = completionRange(q)
 		where += " AND " + key + " >= @from AND " + key + " < @before"
 	}
 	if q.After != nil {
 		args["at"], args["id"] = q.After.Created, q.After.ID[:]
 		where += " AND (" + key + ", id) " + beyond + " (@at, @id)"
 	}
-	return args, selectRows + "WHERE TRUE" + where + " ORDER BY " + key + direction + ", id" + direction + " LIMIT @limit"
+	return args, "SELECT " + headColumns + " FROM cartd_ledger_checkouts WHERE TRUE" + where + " ORDER BY " + orderOf(q, unindexed) + " LIMIT @limit"
+}
+
+func timeColumn(q checkout.Query) string {
+	if q.ByCompletion() {
+		return "completed_at"
+	}
+	return "created_at"
+}
+
+// orderOf returns the terms of ORDER BY for q, with a suffix after the time.
+func orderOf(q checkout.Query, suffix string) string {
+	if q.NewestFirst {
+		return timeColumn(q) + suffix + " DESC, id DESC"
+	}
+	return timeColumn(q) + suffix + ", id"
 }
 
 // completionRange returns the half-open range of completion times that q selects, in Unix milliseconds. The range starts

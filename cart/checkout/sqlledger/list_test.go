@@ -10,7 +10,7 @@ import (
 // wantReference checks that a list by a reference reads exactly the given checkouts.
 func (s shop) wantReference(reference string, want ...checkout.ID) {
 	s.Helper()
-	rows, err := s.l.List(s.Context(), checkout.Query{PaymentReference: reference, Limit: 10})
+	rows, _, err := s.l.List(s.Context(), checkout.Query{PaymentReference: reference, Limit: 10})
 	s.Check(err)
 	var got []checkout.ID
 	for _, row := range rows {
@@ -60,7 +60,7 @@ func TestListPendingPaymentsWithAFilter(t *testing.T) {
 		sold := s.Buy(ledgertest.Fresh("ann")).Row
 		pending := func(q checkout.Query) (ids []checkout.ID) {
 			q.PaymentState, q.Limit = checkout.PaymentPending, 10
-			rows, err := s.l.List(s.Context(), q)
+			rows, _, err := s.l.List(s.Context(), q)
 			s.Check(err)
 			for _, row := range rows {
 				ids = append(ids, row.ID)

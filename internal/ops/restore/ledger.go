@@ -83,7 +83,7 @@ func wasUsed(ctx context.Context, l *sqlledger.Ledger) (bool, error) {
 }
 
 func hasCheckouts(ctx context.Context, l *sqlledger.Ledger, state checkout.State) (bool, error) {
-	first, err := l.List(ctx, checkout.Query{State: state, Limit: 1})
+	first, _, err := l.List(ctx, checkout.Query{State: state, Limit: 1})
 	return len(first) > 0, err
 }
 
