@@ -113,6 +113,8 @@ paths:
         lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
         appear again. Empty parameters other than `email` are ignored.
 
+        A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
+
         Requires an API key with the `support` or `admin` scope.
       security:
         - APIKey: []
@@ -984,8 +986,10 @@ paths:
       summary: List checkouts
       description: |
         Returns a page of checkouts, in the order of their creation, or of their completion if you filter by that time.
-        All filters must match, and empty parameters are ignored. With `email` or `payment_state`, a page can be empty
-        although more follow, so continue until `next_cursor` is `null`.
+        All filters must match, and empty parameters are ignored.
+
+        A page of large checkouts ends early, after about 4 MiB. With `email`, `payment_state` or `payment_reference`, a
+        page can even be empty although more follow. So continue until `next_cursor` is `null`.
 
         Requires an API key with the `support` or `admin` scope.
       security:
@@ -1768,6 +1772,9 @@ paths:
         Returns the carts, checkouts and queued events that have an email address and belong to no customer. Addresses
         are not verified, so check the result before you hand it over or erase it. It is also the preview of an erasure.
 
+        An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+        the JSON unfinished. Discard such a response, and retry.
+
         Requires an API key with the `admin` scope.
       security:
         - APIKey: []
@@ -1854,6 +1861,9 @@ paths:
       description: |
         Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
         customer returns 200 with empty lists. The result is also the preview of an erasure.
+
+        An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+        the JSON unfinished. Discard such a response, and retry.
 
         Requires an API key with the `admin` scope.
       security:

@@ -1847,6 +1847,8 @@ type ClientInterface interface {
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 	// appear again. Empty parameters other than `email` are ignored.
 	//
+	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
+	//
 	// Requires an API key with the `support` or `admin` scope.
 	//
 	// Corresponds with GET /v1/carts (the `ListCarts` operationId).
@@ -2141,8 +2143,10 @@ type ClientInterface interface {
 	// ListCheckouts List checkouts
 	//
 	// Returns a page of checkouts, in the order of their creation, or of their completion if you filter by that time.
-	// All filters must match, and empty parameters are ignored. With `email` or `payment_state`, a page can be empty
-	// although more follow, so continue until `next_cursor` is `null`.
+	// All filters must match, and empty parameters are ignored.
+	//
+	// A page of large checkouts ends early, after about 4 MiB. With `email`, `payment_state` or `payment_reference`, a
+	// page can even be empty although more follow. So continue until `next_cursor` is `null`.
 	//
 	// Requires an API key with the `support` or `admin` scope.
 	//
@@ -2247,6 +2251,9 @@ type ClientInterface interface {
 	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
 	// customer returns 200 with empty lists. The result is also the preview of an erasure.
 	//
+	// An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+	// the JSON unfinished. Discard such a response, and retry.
+	//
 	// Requires an API key with the `admin` scope.
 	//
 	// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
@@ -2348,6 +2355,8 @@ func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn
 // Returns a page of carts, least recently updated first. The results come from the region's database, which can
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 // appear again. Empty parameters other than `email` are ignored.
+//
+// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 //
 // Requires an API key with the `support` or `admin` scope.
 //
@@ -2853,8 +2862,10 @@ func (c *Client) ApplyOperations(ctx context.Context, cartID CartID, body ApplyO
 // ListCheckouts List checkouts
 //
 // Returns a page of checkouts, in the order of their creation, or of their completion if you filter by that time.
-// All filters must match, and empty parameters are ignored. With `email` or `payment_state`, a page can be empty
-// although more follow, so continue until `next_cursor` is `null`.
+// All filters must match, and empty parameters are ignored.
+//
+// A page of large checkouts ends early, after about 4 MiB. With `email`, `payment_state` or `payment_reference`, a
+// page can even be empty although more follow. So continue until `next_cursor` is `null`.
 //
 // Requires an API key with the `support` or `admin` scope.
 //
@@ -3018,6 +3029,9 @@ func (c *Client) EraseCustomer(ctx context.Context, customerID CustomerID, reqEd
 //
 // Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
 // customer returns 200 with empty lists. The result is also the preview of an erasure.
+//
+// An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+// the JSON unfinished. Discard such a response, and retry.
 //
 // Requires an API key with the `admin` scope.
 //
@@ -4450,6 +4464,8 @@ type ClientWithResponsesInterface interface {
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 	// appear again. Empty parameters other than `email` are ignored.
 	//
+	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
+	//
 	// Requires an API key with the `support` or `admin` scope.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -4766,8 +4782,10 @@ type ClientWithResponsesInterface interface {
 	// ListCheckoutsWithResponse List checkouts
 	//
 	// Returns a page of checkouts, in the order of their creation, or of their completion if you filter by that time.
-	// All filters must match, and empty parameters are ignored. With `email` or `payment_state`, a page can be empty
-	// although more follow, so continue until `next_cursor` is `null`.
+	// All filters must match, and empty parameters are ignored.
+	//
+	// A page of large checkouts ends early, after about 4 MiB. With `email`, `payment_state` or `payment_reference`, a
+	// page can even be empty although more follow. So continue until `next_cursor` is `null`.
 	//
 	// Requires an API key with the `support` or `admin` scope.
 	//
@@ -4879,6 +4897,9 @@ type ClientWithResponsesInterface interface {
 	//
 	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
 	// customer returns 200 with empty lists. The result is also the preview of an erasure.
+	//
+	// An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+	// the JSON unfinished. Discard such a response, and retry.
 	//
 	// Requires an API key with the `admin` scope.
 	//
@@ -5576,6 +5597,8 @@ func (c *ClientWithResponses) GetReadinessWithResponse(ctx context.Context, reqE
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 // appear again. Empty parameters other than `email` are ignored.
 //
+// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
+//
 // Requires an API key with the `support` or `admin` scope.
 //
 // Returns a wrapper object for the known response body format(s).
@@ -6018,8 +6041,10 @@ func (c *ClientWithResponses) ApplyOperationsWithResponse(ctx context.Context, c
 // ListCheckoutsWithResponse List checkouts
 //
 // Returns a page of checkouts, in the order of their creation, or of their completion if you filter by that time.
-// All filters must match, and empty parameters are ignored. With `email` or `payment_state`, a page can be empty
-// although more follow, so continue until `next_cursor` is `null`.
+// All filters must match, and empty parameters are ignored.
+//
+// A page of large checkouts ends early, after about 4 MiB. With `email`, `payment_state` or `payment_reference`, a
+// page can even be empty although more follow. So continue until `next_cursor` is `null`.
 //
 // Requires an API key with the `support` or `admin` scope.
 //
@@ -6167,6 +6192,9 @@ func (c *ClientWithResponses) EraseCustomerWithResponse(ctx context.Context, cus
 //
 // Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
 // customer returns 200 with empty lists. The result is also the preview of an erasure.
+//
+// An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+// the JSON unfinished. Discard such a response, and retry.
 //
 // Requires an API key with the `admin` scope.
 //

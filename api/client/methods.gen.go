@@ -656,6 +656,9 @@ func (r ExportGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode
 // Returns the carts, checkouts and queued events that have an email address and belong to no customer. Addresses
 // are not verified, so check the result before you hand it over or erase it. It is also the preview of an erasure.
 //
+// An export of more than 4 MiB is sent in parts. If it fails after the first, the node aborts the response and leaves
+// the JSON unfinished. Discard such a response, and retry.
+//
 // Requires an API key with the `admin` scope.
 //
 // Corresponds with GET /v1/guests (the `ExportGuest` operationId).
