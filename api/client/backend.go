@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -59,6 +61,14 @@ func (b *BackEnd) forShopper(token, customer string) *BackEnd {
 	shopper := *b
 	shopper.scheme, shopper.token, shopper.customer = "Shopper", token, customer
 	return &shopper
+}
+
+// DeriveSecret returns 32 bytes that depend only on the API key and on purpose, and reveal nothing about the key. Servers with the same
+// key get the same secret, which package shop uses to encrypt a cookie. It sends no request.
+func (b *BackEnd) DeriveSecret(purpose string) []byte {
+	mac := hmac.New(sha256.New, []byte("cartd secret for "+b.key)) // HMAC hashes a long key, and nodes have the hash of the API key
+	mac.Write([]byte(purpose))
+	return mac.Sum(nil)
 }
 
 // Seen returns a [RequestEditorFn] that sends a [Cart.Context]. The response is then at least as recent as that cart, a removal

@@ -5,6 +5,15 @@
 //   - A server that renders a shop's pages uses the Storefront of package shop, which adds cookies and logins to a BackEnd.
 //   - An app that keeps one shopper's cart uses a [Session].
 //
+// # Types for a shop
+//
+// Most of this package is generated. With a Storefront, a shop needs only these types:
+//
+//   - To show a cart: [Cart], [LineItem] and [Money]. A [QuotedCart] adds a [Quote], with each [Adjustment] and [Message].
+//   - To change it: [LineItemAdd], [LineItemPatch], [CartPatch] and [Address].
+//   - To sell it: [Checkout] and [PaymentResult].
+//   - To explain a rejection: [Problem].
+//
 // # Back ends
 //
 // A [BackEnd] is safe for concurrent use. It retries failed requests with the same Idempotency-Key, so that each write is applied

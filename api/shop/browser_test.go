@@ -17,6 +17,7 @@ import (
 
 	"cartd/api/client"
 	"cartd/api/shop"
+	"cartd/cart/checkout/payment"
 	"cartd/cart/rules"
 )
 
@@ -39,6 +40,7 @@ type site struct {
 	server  *cartd
 	backEnd *client.BackEnd // bypasses intercept
 	store   *shop.Storefront
+	bank    *hostedBank
 	// intercept, if not nil, handles the storefront's requests. send passes the request on to cartd.
 	intercept func(r *http.Request, send func() (*http.Response, error)) (*http.Response, error)
 	requests  []*http.Request
@@ -53,7 +55,8 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 				must(catalog.PutProduct(sku, rules.Details{UnitPrice: &rules.Money{Amount: 1400, Currency: currency}}, nil, rule))
 			}
 		}
-		s := &site{t: t, server: startCartdWith(catalog)}
+		bank := &hostedBank{initial: payment.Open, states: make(map[string]payment.State)}
+		s := &site{t: t, server: startCartdWith(catalog, bank), bank: bank}
 		defer s.server.stop()
 		s.backEnd = check(client.NewBackEnd("http://cartd.test", s.server.key))
 		s.backEnd.HTTP = s.server
@@ -154,8 +157,8 @@ func readingCheckout(id string) handler {
 	return func(ctx context.Context, s *shop.Shopper) error { return errorOf(s.Checkout(ctx, id)) }
 }
 
-func loggingOut(_ context.Context, s *shop.Shopper) error {
-	s.LogOut()
+func loggingOut(ctx context.Context, s *shop.Shopper) error {
+	s.LogOut(ctx)
 	return nil
 }
 

@@ -39,7 +39,8 @@ func ItemsOf(lines []client.LineItem) []client.LineItemAdd {
 }
 
 // AddAll adds any number of items, as for a quick order or a reorder. It skips those that cartd rejects, such as an unknown SKU or
-// a quantity above the stock, and returns them in order.
+// a quantity above the stock, and returns them in order. Offer only those for correction: the whole list, in a new form, would add
+// the others again.
 //
 // After an error, some items may have been added. If the form has a [Shopper.FormState], submitting it again adds only the others.
 func (s *Shopper) AddAll(ctx context.Context, items []client.LineItemAdd) (*client.Cart, []RejectedItem, error) {
@@ -52,6 +53,7 @@ func (s *Shopper) AddAll(ctx context.Context, items []client.LineItemAdd) (*clie
 	if err != nil {
 		return nil, nil, err
 	}
+	s.recordProgress()
 
 	if len(rejected) == len(items) { // no response has had the cart
 		cart, err := s.Cart(ctx)

@@ -35,21 +35,58 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 	if err != nil {
 		return nil, err
 	}
+	// A merge is the last chance to delete the details, so a checkout that may have been paid then counts as a sale.
+	isMerging := s.customer != ""
+	if isMerging && len(undecided) > 0 {
+		if err := s.deleteDetails(ctx, own, withDetailsOf(own.Cart, undecided[0])); err != nil {
+			return nil, err
+		}
+		g.Sold = true
+	}
 	for _, c := range checkouts {
 		switch {
-		case isSold(c):
+		case isSold(c), isMerging && mayBePaid(ctx, own, c):
 			if err := s.deleteDetails(ctx, own, c); err != nil {
 				return nil, err
 			}
+			g.Sold = true
 		case mayStillSell(c):
 			undecided = append(undecided, c.ID)
 		}
 	}
-	if len(undecided) < len(g.Undecided) {
+	if isMerging || len(undecided) < len(g.Undecided) {
 		g.Undecided = undecided
 		s.cookies.save(g)
 	}
 	return own, nil
+}
+
+// mayBePaid reports whether the provider has taken a checkout's money, is processing its payment, or does not say. A guest who does not
+// return from the provider leaves a payment that cartd notices only later.
+func mayBePaid(ctx context.Context, own *ownCart, c *client.Checkout) bool {
+	if !hasPaymentInProgress(c) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout)
+	defer cancel()
+
+	result, err := withoutRetries(own.api).SettleCheckout(ctx, c.ID)
+	return err != nil || isSold(&result.Checkout) || result.Status == client.PaymentResultStatusProcessing
+}
+
+// withDetailsOf stands in for a checkout that cannot be read, and so may have any of the cart's details.
+func withDetailsOf(cart *client.Cart, checkoutID string) *client.Checkout {
+	return &client.Checkout{
+		ID: checkoutID, Email: cart.Email, Note: cart.Note, ShippingOption: cart.ShippingOption,
+		ShippingAddress: cart.ShippingAddress, BillingAddress: cart.BillingAddress,
+	}
+}
+
+// withoutRetries returns a copy of api that makes one attempt at each node.
+func withoutRetries(api *client.BackEnd) *client.BackEnd {
+	once := *api
+	once.Patience = time.Nanosecond
+	return &once
 }
 
 // readCheckouts returns those of a cart's checkouts that exist, and the IDs of those that cannot be read now. It fails only if the
@@ -57,8 +94,7 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 func readCheckouts(ctx context.Context, own *ownCart, ids []string) (checkouts []*client.Checkout, unknown []string, err error) {
 	limited, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
-	api := *own.api
-	api.Patience = time.Nanosecond // one attempt at each node
+	api := withoutRetries(own.api)
 
 	for _, id := range ids {
 		checkout, err := api.GetCheckout(limited, id)
@@ -82,8 +118,12 @@ func isSold(c *client.Checkout) bool {
 
 // mayStillSell reports whether a checkout's payment can begin or is in progress.
 func mayStillSell(c *client.Checkout) bool {
+	return c.State == client.CheckoutStateOpen || hasPaymentInProgress(c)
+}
+
+func hasPaymentInProgress(c *client.Checkout) bool {
 	payment := orZero(c.Payment)
-	return c.State == client.CheckoutStateOpen || payment.State == client.PaymentStatePending || orZero(payment.Processing)
+	return payment.State == client.PaymentStatePending || orZero(payment.Processing)
 }
 
 // deleteDetails deletes the details that the cart shares with a sale. Other values were entered for the next order, because a

@@ -20,7 +20,11 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 	if err := s.checkOrigin(); err != nil {
 		return nil, err
 	}
+	conflict := reject(client.ProblemCheckoutConflict, http.StatusConflict, cartChanged)
 	form := s.form()
+	if form.garbled {
+		return nil, conflict
+	}
 	if form.Opening == nil {
 		return nil, errNoQuote
 	}
@@ -29,7 +33,6 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 		return nil, err
 	}
 
-	conflict := reject(client.ProblemCheckoutConflict, http.StatusConflict, cartChanged)
 	isCurrent := own != nil && own.ID == form.CartID
 	var api *client.BackEnd
 	if isCurrent {
@@ -56,7 +59,7 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 }
 
 // Checkout returns one of the shopper's checkouts. For another shopper's, the error is [client.ProblemCheckoutNotFound]. A guest can
-// read a completed checkout until the next purchase or the logout.
+// read a completed checkout until the next purchase or the logout, and so can order only the latest one again.
 func (s *Shopper) Checkout(ctx context.Context, id string) (*client.Checkout, error) {
 	return asOwner(s, id, func(api *client.BackEnd) (*client.Checkout, error) { return forReading(api).GetCheckout(ctx, id) })
 }
@@ -67,30 +70,6 @@ func (s *Shopper) CancelCheckout(ctx context.Context, id string) (*client.Checko
 		return nil, err
 	}
 	return asOwner(s, id, func(api *client.BackEnd) (*client.Checkout, error) { return api.CancelCheckout(ctx, id) })
-}
-
-// Pay starts or continues a checkout's payment through the shop's [Endpoints.Payment], which receives fields. If the status is
-// [client.PaymentResultStatusActionRequired], redirect the shopper to the result's URL. Otherwise, handle it as after [Shopper.Settle].
-//
-// Pay can take 30 seconds. It is safe to repeat with the same fields; other fields cancel a pending payment and start a new one.
-func (s *Shopper) Pay(ctx context.Context, checkoutID string, fields map[string]string) (*client.PaymentResult, error) {
-	if err := s.checkOrigin(); err != nil {
-		return nil, err
-	}
-	return asOwner(s, checkoutID, func(api *client.BackEnd) (*client.PaymentResult, error) {
-		return api.PayCheckout(ctx, checkoutID, client.CheckoutPay{Fields: fields})
-	})
-}
-
-// Settle looks up a checkout's payment, and completes the checkout if it is paid. Call it on the page to which the provider sends
-// the shopper back. It never charges the shopper, and is safe to repeat. The result's status says what to show:
-//
-//   - completed: the order. Ship it only after [Webhooks.CheckoutCompleted].
-//   - action-required: a link to the result's URL, where the shopper can still pay.
-//   - processing: a page that reloads in a few seconds.
-//   - unpaid or closed: the result's message, if any, and a link to the cart.
-func (s *Shopper) Settle(ctx context.Context, checkoutID string) (*client.PaymentResult, error) {
-	return asOwner(s, checkoutID, func(api *client.BackEnd) (*client.PaymentResult, error) { return api.SettleCheckout(ctx, checkoutID) })
 }
 
 // asOwner makes a request for a checkout with each of the browser's credentials, until one has access.

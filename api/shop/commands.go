@@ -3,11 +3,12 @@ package shop
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"cartd/api/client"
 )
 
-// Add adds units of a product. A shopper cannot set prices, titles or images: they come from the catalog.
+// Add adds units of a product. SKUs are case-sensitive. A shopper cannot set prices, titles or images: they come from the catalog.
 func (s *Shopper) Add(ctx context.Context, item client.LineItemAdd) (*client.Cart, error) {
 	key := s.nextKey("add", item)
 	return s.write(ctx, key, func(own *ownCart, seen client.RequestEditorFn) (*client.Cart, error) {
@@ -22,7 +23,13 @@ func (s *Shopper) UpdateLine(ctx context.Context, lineItemID string, patch clien
 	if onlyAdds := patch.Quantity == nil && orZero(patch.QuantityDelta) >= 0; onlyAdds {
 		write = s.write
 	}
+
+	// Setting a value again is harmless, and a shopper may go back to an earlier value on one page. A delta or a removal needs the key.
+	onlySets := patch.QuantityDelta == nil && (patch.Quantity == nil || *patch.Quantity > 0)
 	return write(ctx, key, func(own *ownCart, seen client.RequestEditorFn) (*client.Cart, error) {
+		if onlySets {
+			return own.api.UpdateLineItem(ctx, own.ID, lineItemID, patch, seen)
+		}
 		return own.api.UpdateLineItem(ctx, own.ID, lineItemID, patch, seen, withKey(key))
 	})
 }
@@ -43,8 +50,12 @@ func (s *Shopper) Clear(ctx context.Context) (*client.Cart, error) {
 	})
 }
 
-// ApplyCode adds a discount code. cartd does not check it: the shop's quote endpoint decides what it is worth.
+// ApplyCode adds a discount code. cartd does not check it: the shop's quote endpoint decides what it is worth. Codes are
+// case-sensitive, so pass what the shopper typed through [strings.ToUpper] if yours are in upper case.
 func (s *Shopper) ApplyCode(ctx context.Context, code string) (*client.Cart, error) {
+	if strings.TrimSpace(code) == "" {
+		return nil, reject(client.ProblemValidationFailed, http.StatusUnprocessableEntity, "Enter a discount code.")
+	}
 	return s.write(ctx, s.nextKey("apply code", code), func(own *ownCart, seen client.RequestEditorFn) (*client.Cart, error) {
 		return own.api.PutDiscountCode(ctx, own.ID, code, seen)
 	})
@@ -79,6 +90,7 @@ func (s *Shopper) write(ctx context.Context, key string, send command) (*client.
 		return nil, err
 	}
 	s.wrote(own, cart)
+	s.recordProgress()
 	s.show(cart)
 	return cart, nil
 }

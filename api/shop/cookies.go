@@ -30,14 +30,20 @@ type guest struct {
 	name     string // of the cookie
 	id       string
 	currency string
+	// displaced marks the browser's first cart if a later one, from the same form, takes its place.
+	displaced bool
 
 	Token string `json:"token"`
 	// Origin identifies the command that created the cart. It is the same for a form that was submitted twice.
 	Origin string `json:"origin"`
+	// Progress counts the commands that succeeded in the request that created the cart.
+	Progress int `json:"progress,omitempty"`
 	// Whole lists the latest checkouts that leave no line out.
 	Whole []string `json:"whole,omitempty"`
 	// Undecided lists the latest checkouts that may have a sale which the storefront has not noticed.
 	Undecided []string `json:"undecided,omitempty"`
+	// Sold marks a cart that is still in use, but has had a sale or may have. Its checkouts stay readable after a merge.
+	Sold bool `json:"sold,omitempty"`
 	// Bought marks a cart that the browser has left after a purchase. It only gives access to its checkouts.
 	Bought bool `json:"bought,omitempty"`
 }

@@ -14,6 +14,7 @@ import (
 	"cartd/api/shop"
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/payment"
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
@@ -36,10 +37,10 @@ type cartd struct {
 	stop    func()
 }
 
-func startCartd() *cartd { return startCartdWith(nil) }
+func startCartd() *cartd { return startCartdWith(nil, nil) }
 
-// startCartdWith starts a server that sells the products of a catalog, which may be nil.
-func startCartdWith(catalog *rules.Catalogue) *cartd {
+// startCartdWith starts a server that sells the products of a catalog through a payment endpoint. Both may be nil.
+func startCartdWith(catalog *rules.Catalogue, endpoint payment.Endpoint) *cartd {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "carts")
 	must(err)
@@ -55,12 +56,15 @@ func startCartdWith(catalog *rules.Catalogue) *cartd {
 	key := api.NewKey()
 	keys, err := api.ParseKeys(api.KeyLine(key, api.Storefront, ""))
 	must(err)
+	checkouts := checkout.New(checkout.Options{Carts: carts, Ledger: sales, TTL: checkoutTTL})
+	server := api.Options{Service: carts, Checkouts: checkouts, Keys: func() *api.Keys { return keys }}
+	if endpoint != nil {
+		server.Payments = payment.New(payment.Options{Checkouts: checkouts, Ledger: sales, Endpoint: endpoint})
+	}
 	return &cartd{
-		handler: api.New(api.Options{
-			Service: carts, Checkouts: checkout.New(checkout.Options{Carts: carts, Ledger: sales, TTL: checkoutTTL}), Keys: func() *api.Keys { return keys },
-		}),
-		key:  key,
-		stop: func() { must(errors.Join(carts.Close(ctx), sales.Close(), os.RemoveAll(dir))) },
+		handler: api.New(server),
+		key:     key,
+		stop:    func() { must(errors.Join(carts.Close(ctx), sales.Close(), os.RemoveAll(dir))) },
 	}
 }
 

@@ -22,6 +22,8 @@ type formState struct {
 	Context string `json:"context,omitempty"`
 	// Opening has the quote that the page showed, if any.
 	Opening *opening `json:"opening,omitempty"`
+
+	garbled bool // the form has the field, but its value is invalid
 }
 
 // An opening holds the parts of a quote that a checkout must match.
@@ -51,8 +53,9 @@ func (s *Shopper) FormState() string {
 // form returns the state of the page that sent the request. Without a valid one, it has only a new key.
 func (s *Shopper) form() formState {
 	var state formState
-	if !decode(s.request.FormValue(formField), &state) || state.Key == "" {
-		return formState{Key: rand.Text()}
+	value := s.request.FormValue(formField)
+	if !decode(value, &state) || state.Key == "" {
+		return formState{Key: rand.Text(), garbled: value != ""}
 	}
 	return state
 }

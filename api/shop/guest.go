@@ -3,7 +3,9 @@ package shop
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 
 	"cartd/api/client"
 )
@@ -14,6 +16,7 @@ import (
 // a cart. loadGuest moves the contents of the later carts into the first.
 func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
 	guests := s.cookies.activeGuests()
+	preferComplete(guests)
 	var gone []guest
 	for i, g := range guests {
 		own, err := s.readGuest(ctx, g)
@@ -48,6 +51,29 @@ func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
 	return nil, nil
 }
 
+// preferComplete puts the cart of the request that got furthest first, if the form that created the first cart was submitted again.
+// Copying the missing lines instead would count them twice when the shopper repeats that form.
+func preferComplete(guests []guest) {
+	best := 0
+	for i, g := range guests {
+		if g.Origin == guests[best].Origin && g.Progress > guests[best].Progress {
+			best = i
+		}
+	}
+	if best > 0 && !guests[0].hasCheckouts() { // a cart that may be paid for must not be erased
+		guests[0].displaced = true
+		guests[0], guests[best] = guests[best], guests[0]
+	}
+}
+
+// recordProgress counts a command that has succeeded, if this shopper has created the cart.
+func (s *Shopper) recordProgress() {
+	if g, ok := s.cookies.guest(s.created); ok {
+		g.Progress++
+		s.cookies.save(g)
+	}
+}
+
 // awaitsMerge reports whether err is about a guest cart whose cookie [Shopper.Merge] still needs, because a merge may be half done.
 func (s *Shopper) awaitsMerge(err error) bool {
 	return s.customer != "" && client.ProblemTypeOf(err) == client.ProblemCartMerged
@@ -78,6 +104,7 @@ func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, err
 	}
 	s.cookies.save(guest{id: created.ID, Token: created.Token, Origin: origin})
 	s.cookies.saveContext(created.ID, created.Context)
+	s.created = created.ID
 
 	cart := &client.Cart{ID: created.ID, Context: created.Context} // enough for the command, whose response has the whole cart
 	return &ownCart{cart, s.store.backEnd.ForGuest(created.Token), created.ID}, nil
@@ -98,16 +125,40 @@ func (s *Shopper) absorb(ctx context.Context, first guest, own *ownCart, duplica
 		return err
 	}
 
-	if submittedTwice := duplicate.Origin == first.Origin; !submittedTwice {
-		if err := s.copyCart(ctx, own, from.Cart, duplicate.Origin); err != nil {
-			return err
-		}
+	switch {
+	case duplicate.Origin != first.Origin:
+		err = s.copyCart(ctx, own, from.Cart, duplicate.Origin)
+	case duplicate.displaced: // the shopper may have used it before the other response arrived
+		from.LineItems = surplus(from.LineItems, own.LineItems)
+		err = s.copyCart(ctx, own, from.Cart, duplicate.id)
 	}
+	if err != nil {
+		return err
+	}
+
 	if err := from.api.EraseCart(ctx, from.ID); err != nil && !isGone(err) {
 		return err
 	}
 	s.cookies.forget(duplicate)
 	return nil
+}
+
+// surplus returns the units of lines that others does not have.
+func surplus(lines, others []client.LineItem) (rest []client.LineItem) {
+	for _, line := range lines {
+		if i := slices.IndexFunc(others, func(other client.LineItem) bool { return isSameProduct(line, other) }); i >= 0 {
+			line.Quantity -= others[i].Quantity
+		}
+		if line.Quantity > 0 {
+			rest = append(rest, line)
+		}
+	}
+	return rest
+}
+
+// isSameProduct reports whether two carts' lines would be one line in a single cart.
+func isSameProduct(a, b client.LineItem) bool {
+	return a.SKU == b.SKU && maps.Equal(a.Options, b.Options)
 }
 
 // copyCart adds the contents of a cart to own. It skips what a single cart would have rejected too, as when the two together exceed

@@ -15,7 +15,7 @@ const readPatience = 2 * time.Second
 // it IDs from a form or a URL.
 //
 // A guest gets a cart and a cookie with the first change, and another cart once that one has expired or has been bought. After a
-// login, the first call merges the guest's cart into the customer's.
+// login, the first method that reads or changes the cart merges the guest's cart into the customer's; see [Shopper.Merge].
 //
 // Any method can set cookies, so call it before you write the response. Like its [http.ResponseWriter], a Shopper is not safe for
 // concurrent use. Pass errors to [Rejection] to learn whether they are meant for the shopper.
@@ -27,6 +27,7 @@ type Shopper struct {
 
 	shown    formState // the cart or quote that the caller has last received
 	commands int       // the number of keys that nextKey has returned
+	created  string    // the ID of the guest cart that this shopper has created, if any
 }
 
 // An ownCart is the shopper's cart, with the means to change it.
@@ -53,8 +54,9 @@ func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
 }
 
 // Quote is like [Shopper.Cart], but brings the prices up to date, and adds the total with its discounts, shipping and tax. Show the
-// quote's messages too: one with [client.SeverityError] prevents a checkout. Its total is nil if a price is unknown.
-// If the quote has Prices, show those and its Subtotal instead of the cart's.
+// quote's messages too: one with [client.SeverityError] prevents a checkout. A message with a LineItemID may not name its product, so
+// show it beside that line. The total is nil if a price is unknown. If the quote has Prices, show those
+// and its Subtotal instead of the cart's.
 //
 // To buy only some lines, pass their IDs. An empty list that is not nil is rejected.
 func (s *Shopper) Quote(ctx context.Context, lineItemIDs ...string) (*client.QuotedCart, error) {
@@ -96,7 +98,10 @@ func (s *Shopper) load(ctx context.Context) (*ownCart, error) {
 	if _, err := s.Merge(ctx); err != nil && Rejection(err) == nil {
 		return nil, err
 	}
+	return s.readCustomer(ctx)
+}
 
+func (s *Shopper) readCustomer(ctx context.Context) (*ownCart, error) {
 	api := s.store.backEnd.ForCustomer(s.customer)
 	cart, err := withContext(s.cookies.context(customerCart), func(seen string) (*client.Cart, error) {
 		return forReading(api).GetMyCart(ctx, s.store.currency, client.Seen(seen))
@@ -105,49 +110,6 @@ func (s *Shopper) load(ctx context.Context) (*ownCart, error) {
 		return nil, err
 	}
 	return &ownCart{cart, api, customerCart}, nil
-}
-
-// Merge moves the browser's guest cart into the customer's cart, and reports what came from it. It returns nil if there is nothing
-// to merge. Other methods merge too, so call it only for the report, with the first shopper that has the customer's ID.
-func (s *Shopper) Merge(ctx context.Context) (*client.MergeReport, error) {
-	guests := s.cookies.activeGuests()
-	if s.customer == "" || len(guests) == 0 {
-		return nil, nil
-	}
-	// Loading counts a form that was submitted twice only once, and keeps a buyer's details from the customer, who may be someone else.
-	if len(guests) > 1 || guests[0].hasCheckouts() {
-		if _, err := s.loadGuest(ctx); err != nil {
-			return nil, err
-		}
-	}
-
-	var report *client.MergeReport
-	api := forReading(s.store.backEnd.ForCustomer(s.customer)) // any page may have to wait for it, and the next one repeats it
-	for _, g := range s.cookies.activeGuests() {
-		merged, err := withContext(s.cookies.context(g.id), func(seen string) (*client.MergedCart, error) {
-			body := client.CartMerge{CartID: g.id, Token: g.Token}
-			if seen != "" {
-				body.CartContext = &seen
-			}
-			return api.MergeCart(ctx, body)
-		})
-		switch {
-		case err == nil:
-			report = &merged.MergeReport
-			s.cookies.saveContext(customerCart, merged.Context)
-		case !isGone(err):
-			return nil, err
-		}
-		s.cookies.forget(g)
-	}
-	return report, nil
-}
-
-// LogOut makes the browser forget its carts and checkouts, so that its next user sees none of them. A customer's cart stays in
-// cartd. LogOut sends no request.
-func (s *Shopper) LogOut() {
-	s.cookies.deleteIf(func(string) bool { return true })
-	s.customer, s.shown = "", formState{}
 }
 
 // forReading returns a copy of api that retries for at most readPatience.

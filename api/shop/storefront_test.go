@@ -65,9 +65,16 @@ func TestBadInputIsRejected(t *testing.T) {
 		b.wantRejection("", adding(client.LineItemAdd{SKU: "RARE", Quantity: new(3)}), client.ProblemQuantityLimit)
 		b.wantRejection("", removing(client.LineItem{ID: ".."}), client.ProblemValidationFailed)
 		b.wantRejection("", readingCheckout("../carts"), client.ProblemCheckoutNotFound)
-		for _, state := range []string{"", "!", "bnVsbA"} {
-			if err := b.post(state, opening); err == nil || !strings.Contains(err.Error(), "cartd_state") {
-				t.Errorf("got error %v for the state %q, want one that names the field", err, state)
+		for _, garbled := range []string{"!", "bnVsbA", b.page()[:50]} {
+			b.wantRejection(garbled, opening, client.ProblemCheckoutConflict)
+		}
+		if err := b.post("", opening); err == nil || !strings.Contains(err.Error(), "cartd_state") {
+			t.Errorf("got error %v without a state, want one that names the field", err)
+		}
+		for _, code := range []string{"", " "} {
+			err := b.post("", func(ctx context.Context, s *shop.Shopper) error { return errorOf(s.ApplyCode(ctx, code)) })
+			if p := shop.Rejection(err); p == nil || p.Detail != "Enter a discount code." {
+				t.Errorf("got error %v for the code %q", err, code)
 			}
 		}
 		b.wantLines("MUG=1")
@@ -273,6 +280,26 @@ func TestForms(t *testing.T) {
 	})
 }
 
+func TestQuantityChangesRepeatedlyOnOnePage(t *testing.T) {
+	withSite(t, func(_ *testing.T, s *site) {
+		b := s.guest(mug)
+		page, line := b.page(), b.cart().LineItems[0]
+		change := func(patch client.LineItemPatch) {
+			b.submit(page, func(ctx context.Context, s *shop.Shopper) error { return errorOf(s.UpdateLine(ctx, line.ID, patch)) })
+		}
+		for _, quantity := range []int{5, 5, 3, 5} {
+			change(client.LineItemPatch{Quantity: &quantity})
+		}
+		b.wantLines("MUG=5")
+
+		for range 2 { // each form is submitted twice
+			change(client.LineItemPatch{QuantityDelta: new(1)})
+			change(client.LineItemPatch{Quantity: new(5)})
+			b.wantLines("MUG=6") // the page did not show the added unit
+		}
+	})
+}
+
 func TestFormFromBeforeALogin(t *testing.T) {
 	withSite(t, func(_ *testing.T, s *site) {
 		b := s.guest(mug)
@@ -312,6 +339,54 @@ func TestConcurrentFirstCommands(t *testing.T) {
 		s.race(s.browser().page(), adding(mug), adding(mug), adding(tea), adding(tea)).wantLines("MUG=1 TEA=1")
 		s.race("", adding(twoRare), adding(twoRare), adding(tea)).wantLines("RARE=2 TEA=1")
 	})
+}
+
+func TestFormThatFailedOnceKeepsTheCompleteCart(t *testing.T) {
+	addingAll := func(ctx context.Context, s *shop.Shopper) error {
+		_, _, err := s.AddAll(ctx, mugs(300))
+		return err
+	}
+	addingTwo := func(ctx context.Context, s *shop.Shopper) error {
+		return cmp.Or(adding(mug)(ctx, s), adding(tea)(ctx, s))
+	}
+	for name, test := range map[string]struct {
+		form    handler
+		failsAt string
+		units   int64
+	}{
+		"after a batch":   {addingAll, `"n":"120"`, 300},
+		"after a command": {addingTwo, "TEA", 2},
+		"at once":         {adding(tea), "TEA", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, failedIsFirst := range []bool{true, false} {
+				withSite(t, func(t *testing.T, s *site) {
+					b := s.browser()
+					page := b.page()
+					s.failIf(func(r *http.Request) bool { return strings.Contains(bodyOf(r), test.failsAt) }, 503, client.ProblemOverloaded)
+					first, err := b.send(page, test.form)
+					if err == nil {
+						t.Fatal("the outage caused no error")
+					}
+					s.intercept = nil
+					second := check(b.send(page, test.form))
+					if !failedIsFirst {
+						first, second = second, first
+					}
+
+					b.jar.SetCookies(shopURL, first)
+					b.do(adding(twoRare)) // before the other response arrives
+					b.jar.SetCookies(shopURL, second)
+					for range 2 {
+						if got := b.cart().TotalQuantity; got != test.units+2 {
+							t.Errorf("the cart has %d units, want %d", got, test.units+2)
+						}
+						b.submit(page, test.form)
+					}
+				})
+			}
+		})
+	}
 }
 
 func TestLateResponseKeepsTheFirstCart(t *testing.T) {

@@ -46,6 +46,6 @@ func (s *server) logOut(v *visit) error {
 	if cookie, err := v.r.Cookie("session"); err == nil {
 		s.accounts.sessions.Delete(cookie.Value)
 	}
-	v.shopper.LogOut()
+	v.shopper.LogOut(v.r.Context())
 	return v.redirect("/", nil)
 }

@@ -15,7 +15,16 @@ func (s *server) cart(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return v.render("cart", quoted)
+
+	messages := make(map[string][]string) // by the ID of their line, or "" for the whole cart
+	for _, m := range quoted.Quote.Messages {
+		line := ""
+		if m.LineItemID != nil {
+			line = *m.LineItemID
+		}
+		messages[line] = append(messages[line], m.Detail)
+	}
+	return v.render("cart", map[string]any{"Cart": quoted, "Messages": messages})
 }
 
 func (s *server) add(v *visit) error {
@@ -57,7 +66,7 @@ func (s *server) checkOut(v *visit) error {
 	if result.Status == client.PaymentResultStatusActionRequired {
 		return v.redirect(*result.URL, nil)
 	}
-	return v.redirect("/orders/"+checkout.ID, nil)
+	return v.redirect("/orders/"+result.Checkout.ID, nil)
 }
 
 // order is the page to which the bank sends the shopper back.
