@@ -4,7 +4,7 @@ import "net/http"
 
 // Each list, export or erasure of a person holds a few pages in memory, so only this many run at once. They are counted
 // separately, because a long export must not keep staff from searching.
-const maxLists, maxPrivacyRequests = 6, 3
+const maxLists, maxPrivacyRequests = 4, 2
 
 // turns limits how many requests run at once. It has an element for each.
 type turns chan struct{}
