@@ -132,7 +132,8 @@ func (c *regionStore) Incarnation() int64 { return c.server.Load() }
 
 // The carts pass through the database's fakeStore, so that its hooks apply.
 
-func (c *regionStore) EnableLog()                   { c.db.EnableLog() }
+func (c *regionStore) EnableLog() { c.db.EnableLog() }
+
 func (c *regionStore) Enqueued(q store.Queue) int64 { return c.db.Enqueued(q) + c.Store.Enqueued(q) }
 
 func (c *regionStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {

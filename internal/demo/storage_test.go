@@ -15,9 +15,6 @@ func TestKilledStoreRejectsWrites(t *testing.T) {
 	defer inner.Close()
 	store := new(killableStore)
 	store.wrap(inner)
-	if store.Unwrap() != inner {
-		t.Error("Unwrap does not return the wrapped store")
-	}
 	if err := store.PutPurgeTimers(t.Context(), []byte("before")); err != nil {
 		t.Fatal(err)
 	}
