@@ -128,6 +128,7 @@ linters:
             - cartd/cart/store$
             - cartd/crdt$
             - cartd/internal/base
+            - cartd/migrations/additions$
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel

@@ -83,19 +83,19 @@ var endpoints = []endpoint{
 		audience: cartHolders,
 	},
 	{
-		method: "PATCH", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).updateLineItem),
+		method: "PATCH", pattern: lineItemRoute, handle: withCartAnd("line_item_id", (*Server).updateLineItem),
 		audience: cartHolders, waitsFor: theCatalog, body: jsonBody,
 	},
 	{
-		method: "DELETE", pattern: lineItemRoute, handle: withParams("cart_id", "line_item_id", (*Server).removeLineItem),
+		method: "DELETE", pattern: lineItemRoute, handle: withCartAnd("line_item_id", (*Server).removeLineItem),
 		audience: cartHolders,
 	},
 	{
-		method: "PUT", pattern: codeRoute, handle: withParams("cart_id", "code", (*Server).putDiscountCode),
+		method: "PUT", pattern: codeRoute, handle: withCartAnd("code", (*Server).putDiscountCode),
 		audience: cartHolders, stores: pathValue,
 	},
 	{
-		method: "DELETE", pattern: codeRoute, handle: withParams("cart_id", "code", (*Server).removeDiscountCode),
+		method: "DELETE", pattern: codeRoute, handle: withCartAnd("code", (*Server).removeDiscountCode),
 		audience: cartHolders,
 	},
 	{

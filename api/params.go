@@ -22,11 +22,11 @@ func withParam(name string, handle func(*Server, http.ResponseWriter, *http.Requ
 	}
 }
 
-// withParams is like withParam, for two parameters.
-func withParams(first, second string, handle func(*Server, http.ResponseWriter, *http.Request, string, string)) handler {
-	return withParam(first, func(s *Server, w http.ResponseWriter, r *http.Request, firstValue string) {
+// withCartAnd is like withParam, for the cart's id and a second parameter.
+func withCartAnd(second string, handle func(*Server, http.ResponseWriter, *http.Request, string, string)) handler {
+	return withParam("cart_id", func(s *Server, w http.ResponseWriter, r *http.Request, cartID string) {
 		if secondValue, ok := s.requireParam(w, r, second); ok {
-			handle(s, w, r, firstValue, secondValue)
+			handle(s, w, r, cartID, secondValue)
 		}
 	})
 }

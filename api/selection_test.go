@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartd/api/client"
-	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
@@ -31,8 +30,8 @@ func selecting(skus ...string) string {
 func only(skus ...string) string { return "{" + selecting(skus...) + "}" }
 
 // openTwoLines returns a shop and a guest cart with one A for 100, and two B for 200 each.
-func openTwoLines(t *testing.T, configure ...func(*Options, *cart.Options)) (*pricedShop, scene) {
-	m, c := openPricedShop(t, configure...)
+func openTwoLines(t *testing.T) (*pricedShop, scene) {
+	m, c := openPricedShop(t)
 	c.seen = m.add(c, `{"sku":"B","quantity":2}`, c.credentials...)
 	return m, c
 }

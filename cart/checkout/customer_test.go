@@ -37,7 +37,7 @@ func TestCustomerMergeCarriesOverLateWritesAndSellsOnce(t *testing.T) {
 		equal(t, "the former cart", reason(r.carts.Read(r.ctx, former.cart, former.access, nil)), rules.Merged)
 	}
 
-	must(w.eu.eraseCustomer("ada"))
+	must(w.eu.eraseAda())
 	equal(t, "the former cart is erased with the customer", w.eu.database[former.cart].Erased, true)
 }
 

@@ -20,8 +20,8 @@ func (r *region) erase(id rules.ID, a cart.Access) rules.Reason {
 	return reason(effect, err)
 }
 
-func (r *region) eraseCustomer(customer string) (privacy.Erasure, error) {
-	return r.EraseCustomer(r.ctx, checkout.CustomerErasure{Customer: customer, Durability: store.Default})
+func (r *region) eraseAda() (privacy.Erasure, error) {
+	return r.EraseCustomer(r.ctx, checkout.CustomerErasure{Customer: "ada", Durability: store.Default})
 }
 
 // export returns the checkouts in a customer's export.
@@ -126,7 +126,7 @@ func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
 	w.route = prompt
 	equal(t, "the cart knows the guest", returnAfter(1), false)
 	equal(t, "checkouts in the customer's export", len(r.export("ada")), 2)
-	must(r.eraseCustomer("ada"))
+	must(r.eraseAda())
 	equal(t, "the e-mail of the guest's sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 	equal(t, "the e-mail of the merged customer's sale", must(r.Get(r.ctx, soldToAlias, backEnd)).Email, nil)
 }
@@ -146,7 +146,7 @@ func TestExportAndErasureAfterManyLogins(t *testing.T) {
 	calls := map[string]int{}
 	w.route = func(method string) trip { calls[method]++; return prompt(method) }
 	r.export("ada")
-	must(r.eraseCustomer("ada"))
+	must(r.eraseAda())
 	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{2, 2})
 }
 
@@ -154,7 +154,7 @@ func TestErasureReachesACartInAPartitionedRegion(t *testing.T) {
 	w := newShop(t).onSQLite()
 	ada := w.us.do(customer("ada"), add("A", 1), giveEmail)
 	w.sleep(time.Second)
-	must(w.eu.eraseCustomer("ada"))
+	must(w.eu.eraseAda())
 	equal(t, "rows of the erasure", len(w.eu.database), 1)
 	w.exchange()
 	w.sleep(5 * time.Second)

@@ -75,7 +75,7 @@ func TestPaymentReservesAcrossRegionsAndLogins(t *testing.T) {
 	equal(t, "paying", pendingOn(w.us.pay(loggedIn)), want)
 	equal(t, "completing", pendingOn(w.us.complete(loggedIn)), want)
 
-	must(w.us.eraseCustomer("ada"))
+	must(w.us.eraseAda())
 	equal(t, "state after an erasure", must(w.eu.complete(asGuest)).State, checkout.Completed)
 }
 

@@ -115,6 +115,6 @@ func TestCustomerCartIsSweptOnlyAfterItsGuestsAreAttributed(t *testing.T) {
 	w.route = prompt
 	equal(t, "swept", sweptAfter(time.Hour), true)
 	r.restart(func() { clear(r.database) })
-	must(r.eraseCustomer("ada"))
+	must(r.eraseAda())
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }

@@ -252,9 +252,9 @@ func TestExportAndErasure(t *testing.T) {
 	equal(t, "exported", exported(), 3)
 
 	w.route = only("Erase", trip{request: never})
-	equal(t, "without the ledger", reason(r.eraseCustomer("ada")), checkout.Unavailable)
+	equal(t, "without the ledger", reason(r.eraseAda()), checkout.Unavailable)
 	w.route = prompt
-	must(r.eraseCustomer("ada"))
+	must(r.eraseAda())
 	for _, id := range sold {
 		if c := must(r.Get(r.ctx, id, backEnd)); c.Customer != "" || c.Email != nil || len(c.Lines) != 1 {
 			t.Errorf("got erased sale %+v, want its lines and no personal data", c)

@@ -164,7 +164,7 @@ func TestUpgradeRefusesSlowOldNode(t *testing.T) {
 func TestUpgradeRunningNodesReportOldNode(t *testing.T) {
 	forBothStores(t, func(t *testing.T, store func(...string) []string) {
 		in := newInstallation(t)
-		shopFlags := append(harness.StartShop(t, 60).Args(), "--customer-key-file", harness.NewKey(t))
+		shopFlags := append(harness.StartShop(t, 60).Args(), "--customer-key-file", harness.NewKey(t), "--ledger-url", pgtest.New(t))
 		node := func(more ...string) []string { return slices.Concat(shopFlags, store(more...)) }
 		first := in.start(currentProgram(t), node()...)
 		second := in.start(currentProgram(t), node("--join", first.Gossip)...)
@@ -285,7 +285,9 @@ func TestUpgradeWithSavedRecordOfSupportedRegion(t *testing.T) {
 			eu = in.start(test.to(t), regionFlags("eu", euDir, "--join-wan", us.WAN)...)
 			awaitWire(t, eu, uint64(latest.MaxWire))
 			eu.AwaitStatus(t, "regions not seen since startup: us")
-			eu.Create(1)
+
+			// A node without peers accepts no write, but it lists carts unless it waits for a version.
+			harness.Expect(t, http.StatusOK, eu.Process, "GET", "/v1/carts", "")
 		})
 	}
 }

@@ -66,13 +66,12 @@ func openTarget(t *testing.T, target Target) store.Store {
 	return db.Store
 }
 
-func restoreAll(t *testing.T, from copies, into store.Store) *restoration {
+func restoreAll(t *testing.T, from copies, into store.Store) {
 	t.Helper()
 	r := &restoration{from: from, into: into, now: time.Now(), log: slog.New(slog.DiscardHandler)}
 	if err := r.run(t.Context()); err != nil || r.changed != int(from.count) {
 		t.Fatalf("restored %d of %d carts: %v", r.changed, from.count, err)
 	}
-	return r
 }
 
 func liveBytes() int64 {
