@@ -11,7 +11,7 @@ from shop.cartd import Json, endpoint
 from shop.models import order_for
 
 stripe.api_key = os.environ["STRIPE_SECRET_KEY"]
-# cartd waits 10 s, and asks again by itself. With the library's defaults, a silent Stripe would hold a worker for minutes.
+# cartd waits 10 s, and asks again by itself. By default, a silent Stripe would hold a worker for minutes.
 stripe.default_http_client = stripe.RequestsClient(timeout=5)
 stripe.max_network_retries = 0
 UNCHARGEABLE = {"state": "failed", "message": "We cannot charge this amount."}
