@@ -20,7 +20,9 @@ import (
 func TestGoClient(t *testing.T) {
 	root := released.Latest().Sources(t)
 	packages := []string{"api/client", "api/shop"}
-	files := make(map[string]string)
+
+	const helper = "internal/testutil/sleep.go" // the release's tests use it, and this module no longer has it
+	files := map[string]string{testutil.Path(helper): filepath.Join(root, helper)}
 	for _, pkg := range packages {
 		for _, file := range glob(t, testutil.Path(pkg), "*.go") {
 			files[file] = ""
