@@ -46,7 +46,7 @@ type CartErasures interface {
 	ErasureMarker(customer, currency string, id rules.ID) (rules.ID, bool)
 }
 
-// CartReviews is the part of [Carts] from which background work learns what the ledger has missed.
+// CartReviews is the part of [Carts] that tells background jobs of erased and purged carts.
 type CartReviews interface {
 	QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error)
 	DequeueErasures(ctx context.Context, entries []store.QueueEntry) error

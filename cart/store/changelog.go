@@ -9,7 +9,7 @@ import (
 )
 
 // ChangeLog is the part of a [Shared] store that records which carts each commit changed. Nodes and remote regions read
-// the log to find what they have missed. Without it, a node of a cluster indexes and scans all stored carts instead.
+// the log to find the changes that they lack. Without it, a node of a cluster indexes and scans all stored carts instead.
 type ChangeLog interface {
 	Bookmarker
 

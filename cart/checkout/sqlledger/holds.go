@@ -167,7 +167,7 @@ func (l *Ledger) addHoldCheck(ctx context.Context, t *Transaction, holds []hold.
 }
 
 // holdsFit returns an SQL condition that is true only if addHoldCheck would accept the holds, and adds its parameters to args.
-// If it is false, only that check tells whether they must be refused, and why.
+// If it is false, the caller must run that check to get the result and its reason.
 //
 // Once a key is sold out, the condition keeps the remaining buyers from writing, and from queueing for its counter. It decides
 // nothing, because addHolds checks again under the counter's lock.

@@ -12,7 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// Store is a node's store, with what the node has observed of it.
+// Store wraps a node's store, and tracks its health.
 type Store struct {
 	store.Store
 	Shared store.Shared    // nil if the store is local

@@ -266,7 +266,10 @@ func (s *shop) login() []string {
 
 // receiveWebhook does not verify the signature, whose time is ahead of the real one.
 func (s *shop) receiveWebhook(w http.ResponseWriter, r *http.Request) {
-	var event struct{ Data struct{ ID string } }
+	var event struct {
+		Type, Timestamp string
+		Data            struct{ ID string }
+	}
 	if err := json.NewDecoder(r.Body).Decode(&event); err != nil {
 		w.WriteHeader(http.StatusBadRequest) // the sender was killed
 		return
@@ -275,6 +278,7 @@ func (s *shop) receiveWebhook(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.notified = append(s.notified, event.Data.ID)
+	s.t.Logf("webhook %s of %s for %s", event.Type, event.Timestamp, event.Data.ID)
 }
 
 // takeWebhooks waits until the outbox is empty, and returns the subjects of the webhooks since the last call.
