@@ -48,6 +48,77 @@ describe("a new visitor's concurrent requests", () => {
     assert.deepEqual(await contents(await race(first, first, second, second)), { MUG: 1, TEA: 1 });
   });
 
+  describe('from a form that is submitted twice', () => {
+    const items = [mug, tea, { sku: 'RARE' }];
+    const complete = { MUG: 1, TEA: 1, RARE: 1 };
+    const form = async (shopper) => {
+      for (const item of items) await shopper.add(item, { idempotencyKey: `form-${item.sku}` });
+    };
+
+    /** Submits the form while cartd fails after `count` commands, and returns the response's headers. */
+    async function sendPart(browser, count) {
+      let commands = 0;
+      const unavailable = () => Response.json({ type: '/problems/cart-unavailable' }, { status: 503, headers: { 'Retry-After': '60' } });
+      browser.intercept = ({ url }, send) => (url.endsWith('/operations') && ++commands > count ? unavailable() : send());
+      const headers = await browser.send((shopper) => assert.rejects(form(shopper), problemOf('cart-unavailable')));
+      browser.intercept = (_, send) => send();
+      return headers;
+    }
+
+    for (const count of [0, 1]) {
+      for (const order of ['first', 'last']) {
+        test(`keep the complete cart if the response that failed after ${count} commands arrives ${order}`, async () => {
+          const browser = shop.browser();
+          const responses = [await sendPart(browser, count), await browser.send(form)];
+          browser.receive(...(order === 'first' ? responses : responses.toReversed()));
+          for (const rendering of [true, true, false]) {
+            browser.rendering = rendering;
+            assert.deepEqual(await contents(browser), complete);
+          }
+          await form(browser.carts);
+          assert.deepEqual(await contents(browser), complete);
+        });
+      }
+    }
+
+    test('keep what was added to the incomplete cart meanwhile', async () => {
+      const browser = shop.browser();
+      const late = await browser.send(form);
+      browser.receive(await sendPart(browser, 1));
+      browser.receive(await browser.send(adding(mug)));
+      browser.receive(late);
+      browser.rendering = true;
+      for (const cart of await Promise.all([contents(browser), contents(browser)])) assert.deepEqual(cart, { ...complete, MUG: 2 });
+    });
+
+    test('do not bring back a removed line if both requests succeeded', async () => {
+      const browser = shop.browser();
+      const late = await browser.send(form);
+      browser.receive(await browser.send(form));
+      browser.receive(await browser.send((shopper) => shopper.remove(tea)));
+      browser.receive(late);
+      assert.deepEqual(await contents(browser), { MUG: 1, RARE: 1 });
+    });
+
+    test("count once in another form's cart", async () => {
+      const browser = shop.browser();
+      browser.receive(await browser.send(adding(mug)), await sendPart(browser, 2), await browser.send(form));
+      assert.deepEqual(await contents(browser), { ...complete, MUG: 2 });
+    });
+
+    test('set each cookie once', async () => {
+      assert.equal((await shop.browser().send(form)).getSetCookie().length, 3);
+    });
+  });
+
+  test('are combined from the cookies of an older release', async () => {
+    const browser = await race(adding(mug), adding(tea));
+    for (const [name, value] of browser.cookies) {
+      if (name.includes('_new_')) browser.cookies.set(name, value.split('.', 2).join('.'));
+    }
+    assert.deepEqual(await contents(browser), { MUG: 1, TEA: 1 });
+  });
+
   test('stay within the stock', async () => {
     const both = adding({ sku: 'RARE', quantity: 2 });
     assert.deepEqual(await contents(await race(both, both, adding(tea))), { RARE: 2, TEA: 1 });

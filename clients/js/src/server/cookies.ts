@@ -27,6 +27,10 @@ export interface Guest extends GuestKey {
 export interface CreatedCart extends GuestKey {
   /** Identifies the command that created the cart. It is the same for commands with the same idempotency key. */
   origin: string;
+  /** The number of commands that succeeded in the request that created the cart. */
+  progress: number;
+  /** Marks the browser's first cart if a more complete cart with the same origin replaces it. */
+  displaced?: boolean;
 }
 
 /** The contents of the cart's cookie. */
@@ -59,6 +63,18 @@ const isWord = (value: unknown) => typeof value === 'string' && /^[\w-]{1,512}$/
 export const isGuestKey = (key?: Partial<GuestKey>): key is GuestKey => isWord(key?.id) && isWord(key?.token);
 
 export const asGuest = ({ token }: GuestKey): Record<string, string> => ({ 'Cart-Token': token });
+
+export const hasCheckouts = ({ checkouts, undecided }: Guest): boolean => !!(checkouts?.length || undecided?.length);
+
+/**
+ * Orders the carts of a form that was submitted twice by their progress, because only the first is kept. Copying the
+ * missing lines instead would count them twice if the shopper submits that form again.
+ */
+function preferComplete(carts: CreatedCart[]): CreatedCart[] {
+  const firstIndex = ({ origin }: CreatedCart) => carts.findIndex((cart) => cart.origin === origin);
+  const sorted = [...carts].sort((a, b) => firstIndex(a) - firstIndex(b) || b.progress - a.progress);
+  return sorted.map((cart, index) => ({ ...cart, displaced: index > 0 && cart === carts[0] }));
+}
 
 /** Returns the valid parts of a cart's cookie. */
 function parseSaved(value: string): Saved {
@@ -139,17 +155,25 @@ export class CartCookies {
    */
   created(): CreatedCart[] {
     const recorded = this.#namesFrom(this.#createdPrefix).map((name) => {
-      const [token, origin] = this.#get(name).split('.');
-      return { id: name.slice(this.#createdPrefix.length), token, origin };
+      const [token, origin, progress] = this.#get(name).split('.');
+      return { id: name.slice(this.#createdPrefix.length), token, origin, progress: Number(progress) || 0 };
     });
     const carts = recorded.filter((cart) => isWord(cart.origin) && isGuestKey(cart));
     const { guest } = parseSaved(this.#get(this.#name));
-    return carts.some(({ id }) => id === guest?.id) ? carts : [];
+    if (!guest || !carts.some(({ id }) => id === guest.id)) return [];
+    const firstMayBePaid = guest.id === carts[0].id && hasCheckouts(guest);
+    return firstMayBePaid ? carts : preferComplete(carts);
   }
 
-  recordCreation({ id, token, origin }: CreatedCart) {
+  recordCreation({ id, token, origin, progress }: CreatedCart) {
     // A cookie that cannot be listed could never be read or deleted.
-    if (Array.isArray(this.jar.getAll?.())) this.#set(this.#createdPrefix + id, `${token}.${origin}`, cartLifetime);
+    if (Array.isArray(this.jar.getAll?.())) this.#set(this.#createdPrefix + id, `${token}.${origin}.${progress}`, cartLifetime);
+  }
+
+  /** Counts a successful command of the request that created cart `id`. */
+  recordProgress(id: string): void {
+    const cart = this.created().find((created) => created.id === id);
+    if (cart) this.recordCreation({ ...cart, progress: cart.progress + 1 });
   }
 
   forgetDuplicate(id: string) {

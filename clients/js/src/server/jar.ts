@@ -28,10 +28,17 @@ export function jarOf(request: Request, responseHeaders?: Headers): CookieJar {
       if (!responseHeaders) throw new TypeError('no response headers were passed to carts.for');
       // The library's default leaves characters such as `+` and `=` unescaped, which other readers of the cookie may misread.
       const header = stringifySetCookie({ ...attributes, name, value }, { encode: encodeURIComponent });
-      responseHeaders.append('Set-Cookie', header);
+      replaceCookie(responseHeaders, name, header);
       values[name] = value;
     },
   };
+}
+
+/** Sets a cookie in place of an earlier value in `headers`, so that the response does not grow with each command. */
+function replaceCookie(headers: Headers, name: string, header: string): void {
+  const others = headers.getSetCookie().filter((other) => !other.startsWith(`${name}=`));
+  headers.delete('Set-Cookie');
+  for (const cookie of [...others, header]) headers.append('Set-Cookie', cookie);
 }
 
 /** Makes a change that a later request can repeat, unless cookies are read-only, as they are while a page renders. */

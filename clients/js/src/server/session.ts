@@ -4,7 +4,7 @@ import { isOverload } from '../request.js';
 import { keepInOrder } from '../saved.js';
 import type { Cart, Checkout, MergeReport, PayResult, Snapshot } from '../types.js';
 import { forgetBuyer } from './buyer.js';
-import { asGuest, maxCheckouts, type CartCookies, type Guest, type GuestKey } from './cookies.js';
+import { asGuest, hasCheckouts, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
 import { digest } from './digest.js';
 import { combineDuplicates } from './duplicates.js';
 import { CartdError, cartdError, isGone, isRejection, unlessGone } from './error.js';
@@ -15,8 +15,6 @@ type Credentials = Record<string, string>;
 
 export const snapshotOf = ({ response, body }: Reply<Cart>): Snapshot => ({ cart: body, context: response.headers.get('Cart-Context') ?? '' });
 
-const hasCheckouts = ({ checkouts, undecided }: Guest) => !!(checkouts?.length || undecided?.length);
-
 const notFound = () => cartdError(404, '/problems/cart-not-found', "This is not the shopper's cart.");
 
 /** The least deadline of `pay` and `settle`, in ms. A node may call the shop's payment endpoint several times. */
@@ -24,6 +22,9 @@ const paymentTimeout = 35_000;
 
 /** The latest `ensure` of each request. Concurrent commands wait for it, so that they create only one cart. */
 const ensuring = new WeakMap<CookieJar, Promise<unknown>>();
+
+/** The id of the guest cart that each request has created. */
+const createdBy = new WeakMap<CookieJar, string>();
 
 /** One call on behalf of a shopper. */
 export class Session {
@@ -81,7 +82,8 @@ export class Session {
       const reply = await this.call<Cart & { token: string }>('POST', '/carts', {}, { currency: this.currency });
       const { token, ...cart } = reply.body;
       this.cookies.update({ guest: { id: cart.id, token }, merged: undefined, ...(bought && { bought }) });
-      this.cookies.recordCreation({ id: cart.id, token, origin: await digest(idempotencyKey || cart.id) });
+      this.cookies.recordCreation({ id: cart.id, token, origin: await digest(idempotencyKey || cart.id), progress: 0 });
+      createdBy.set(this.cookies.jar, cart.id);
       this.wrote(reply.response);
       return { ...snapshotOf(reply), cart, created: true };
     };
@@ -139,6 +141,12 @@ export class Session {
   /** Saves the context of a write, so that the next page shows that write whichever node it reads from. */
   wrote(response: Response) {
     this.cookies.saveContext(this.customer ? undefined : this.cookies.read().guest?.id, response.headers.get('Cart-Context'));
+  }
+
+  /** Counts a successful command if this request has created the cart. */
+  recordProgress(): void {
+    const id = createdBy.get(this.cookies.jar);
+    if (id) this.cookies.recordProgress(id);
   }
 
   /** Remembers a guest's checkout, to recognize its sale later. */

@@ -114,6 +114,7 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
       return send({ ...options, context });
     });
     session.wrote(reply.response);
+    session.recordProgress();
     return snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body });
   };
   const command = async (request: Write, options?: CommandOptions) => {
