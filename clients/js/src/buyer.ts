@@ -1,7 +1,16 @@
 // The details that a sale leaves in a guest's cart. The next person at this computer must not see them.
-import type { CartPatch, Checkout, CurrentCart } from './types.js';
+import type { CartPatch, Checkout, CurrentCart, PayResult } from './types.js';
 
 const details = ['email', 'shipping_address', 'billing_address', 'shipping_option', 'note'] as const;
+
+export const awaitsPayment = ({ payment }: Partial<Checkout>): boolean => payment?.state === 'pending' || !!payment?.processing;
+
+/** Reports whether the result of `settle` shows that a payment has not taken money and is not being processed. */
+export const isUnpaid = ({ status, checkout }: Partial<PayResult>): boolean =>
+  !!checkout && !checkout.sold_by && status !== 'completed' && status !== 'processing';
+
+/** Returns a substitute for a checkout that cannot be read, and that may therefore have any of the cart's details. */
+export const unreadCheckout = (id: string, cart: Partial<CurrentCart>): Checkout => ({ ...cart, id }) as Checkout;
 
 /**
  * Returns the changes that delete the details which `cart` shares with any of the `sales`, or undefined if there are none.

@@ -6,6 +6,7 @@
 import type { Options } from './client.js';
 import { loggedOut, moveTo, peek, requestInit, type HeaderMap, type Identity } from './identity.js';
 import { openTimeout } from './open.js';
+import { forgetPossibleBuyer } from './purchases.js';
 import { editsOf, leaveCart, nextRound, pendingOf, reject, type Change, type State } from './queue.js';
 import { baseURL, closed, errorOf, jsonResponse } from './request.js';
 import { keepInOrder } from './saved.js';
@@ -136,6 +137,9 @@ export class Login implements Identity {
     const enter = (response: Response) => this.#enter(state, customer, response);
     if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.#readCustomerCart(state));
     if (key?.token && init.method === 'GET') {
+      const asGuest = (method: string, path: string) => this.#send(`${baseURL(this.#options.url)}/v1${path}`, requestInit(method, { 'Cart-Token': key.token! }));
+      // The merge waits for the next round, which sends the deletion first.
+      if (await forgetPossibleBuyer(this.#tab, state, asGuest)) return this.#send(url, init);
       const merged = await this.#merge(state, init);
       if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return enter(merged);
       this.#fail(await peek(merged)); // The shopper continues as a guest.

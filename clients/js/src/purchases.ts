@@ -3,7 +3,7 @@
 //
 // The shop's back end completes a checkout, often while no page is open. The client therefore stores the ids of its
 // checkouts, and reads them whenever it finds that the cart is empty or has lost units.
-import { buyerDeletion } from './buyer.js';
+import { awaitsPayment, buyerDeletion, isUnpaid, unreadCheckout } from './buyer.js';
 import { newCommand } from './commands.js';
 import type { Identity } from './identity.js';
 import { leavesLines } from './lines.js';
@@ -47,6 +47,37 @@ const handleSales = (cart: string, units: number, sales: Checkout[]): Change => 
   if (changes) edits.push({ command: newCommand({ type: 'update', changes }), at: Date.now(), cart });
   return { sales: { cart, units, handled }, edits, round: state.round + 1 };
 };
+
+/**
+ * Looks for a guest's checkouts that are paid or may be paid, before a login merges the cart. If a guest does not return
+ * from the provider, cartd notices the payment only later. It reports whether it found any, and has then queued the
+ * deletion of the buyer's details and started a new round.
+ * @param send sends a request with only the guest's token
+ */
+export async function forgetPossibleBuyer({ access }: Tab, state: State, send: (method: string, path: string) => Promise<Response>): Promise<boolean> {
+  const ids = checkoutsOf(state);
+  const sales: Checkout[] = [];
+  for (const id of ids) {
+    if (salesOf(state)?.handled.includes(id)) continue;
+    const path = `/checkouts/${encodeURIComponent(id)}`;
+    const response = await send('GET', path);
+    const checkout = await bodyOf(response);
+    if (checkout.type === '/problems/checkout-unavailable') sales.push(unreadCheckout(id, state.cart));
+    else if (!response.ok && response.status !== 404) throw errorOf(noResponse, response);
+
+    const result = awaitsPayment(checkout) && (await send('POST', `${path}/settle`).then(bodyOf, () => ({})));
+    const mayBePaid = result ? !isUnpaid(result) : sold(checkout);
+    if (mayBePaid) sales.push(checkout);
+  }
+  if (!sales.length) return false;
+
+  await access(nextRound((now) => {
+    const change = handleSales(state.key!.id, unitsOf(now), sales)(now);
+    // The buyer may still return from the provider, and needs the guest's token to see the order.
+    return change && { ...change, receipt: { key: state.key!, ids, at: Date.now() } };
+  }));
+  return true;
+}
 
 export function trackPurchases({ client, access }: Tab, request: Identity['request']) {
   /** The context of the last empty cart whose checkouts were read. */

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { until } from './harness.js';
-import { hasProblem, installed, startCartd } from './shop-harness.js';
+import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
 const { openCart } = await installed('cartd-client/shop');
 const { createCartStore } = await installed('cartd-client/store');
@@ -123,3 +123,101 @@ test("the server's own payment calls leave the node's attempt alone", async () =
   for (const call of [carts.cancelPayment, carts.resumePayment, carts.pay]) assert.deepEqual(await call(id, provider), { status: 'processing', checkoutId: id });
   assert.equal((await shopper.settleCheckout(id)).status, 'action-required');
 });
+
+const buyer = { email: 'ada@shop.test', shipping_address: { country: 'DE', city: 'Bonn' } };
+const detailsOf = ({ email, shipping_address }) => ({ email, shipping_address });
+
+/** Returns a `fetch` that fails for the URLs that contain `device.failing`. */
+const failingFetch = (device) => async (url, init) => {
+  const fails = device.failing && url.includes(device.failing);
+  return fails ? Response.json({ type: '/problems/checkout-unavailable' }, { status: 503 }) : fetch(url, init);
+};
+
+/** Returns a device whose `logIn` resolves with the customer's cart. */
+function serverDevice({ rendering = false, olderCookie = false } = {}) {
+  const cookies = new Map();
+  const jar = {
+    get: (name) => cookies.get(name),
+    set(name, value) {
+      if (device.rendering) throw new Error('cookies are read-only');
+      cookies.set(name, olderCookie ? value.replace(/,"undecided":\[.*?]/, '') : value);
+    },
+  };
+  const device = {
+    async logIn(id) {
+      Object.assign(device, { id, rendering });
+      await device.shopper.get();
+      device.rendering = false;
+      return (await device.shopper.get()).cart;
+    },
+  };
+  device.shopper = createCartHandler({
+    url: cartd.url, apiKey: cartd.apiKey, currency: 'EUR', timeout: 20_000, writeTimeout: 20_000,
+    cookies: () => jar, customer: () => device.id, fetch: failingFetch(device),
+  });
+  return device;
+}
+
+async function browserDevice(t) {
+  const device = {
+    async logIn(id) {
+      device.credentials = customer(id);
+      await device.shopper.logIn();
+      return device.shopper.current;
+    },
+  };
+  device.shopper = await open(t, { url: cartd.url, credentials: () => device.credentials, fetch: failingFetch(device) });
+  return device;
+}
+
+/** Opens a guest's checkout with the buyer's details, and returns its id. */
+async function openAsBuyer({ shopper }) {
+  await shopper.add(mug);
+  await shopper.update(buyer);
+  return (await shopper.checkout()).id;
+}
+
+for (const [name, newDevice] of [
+  ['the server', () => serverDevice()],
+  ['a page with read-only cookies', () => serverDevice({ rendering: true })],
+  ["the server with an older release's cookie", () => serverDevice({ olderCookie: true })],
+  ['the browser client', browserDevice],
+]) {
+  for (const [situation, state, failing] of [
+    ['is paid', 'paid'],
+    ['is processing', 'processing'],
+    ['cannot be settled', 'paid', '/settle'],
+    ['cannot be read', 'paid', '/checkouts/'],
+  ]) {
+    test(`a login through ${name} leaves out the guest's details if the payment ${situation}`, async (t) => {
+      const customerId = randomUUID();
+      const phone = serverDevice();
+      await phone.logIn(customerId);
+      await phone.shopper.update({ email: 'ben@shop.test' });
+
+      const device = await newDevice(t);
+      const id = await openAsBuyer(device);
+      await device.shopper.payCheckout(id, accepted);
+      payments.get(id).state = state;
+      device.failing = failing;
+      assert.deepEqual(detailsOf(await device.logIn(customerId)), { email: 'ben@shop.test', shipping_address: undefined });
+
+      device.failing = undefined;
+      payments.get(id).state = 'paid';
+      const { status, checkout } = await device.shopper.settleCheckout(id);
+      assert.deepEqual([status, detailsOf(checkout)], ['completed', buyer]);
+    });
+  }
+
+  for (const [situation, state] of [['has not begun'], ['is still open', 'open'], ['was declined', 'failed']]) {
+    test(`a login through ${name} keeps the guest's details if the payment ${situation}`, async (t) => {
+      const device = await newDevice(t);
+      const id = await openAsBuyer(device);
+      if (state) {
+        await device.shopper.payCheckout(id, accepted);
+        payments.get(id).state = state;
+      }
+      assert.deepEqual(detailsOf(await device.logIn(randomUUID())), buyer);
+    });
+  }
+}

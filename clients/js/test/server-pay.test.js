@@ -113,3 +113,14 @@ test('an opening with holds still checks the total', async () => {
 test('an unknown checkout is an error', async () => {
   await assert.rejects(shop.browser().carts.pay('A'.repeat(22), new Bank().card('paid')), problemOf('checkout-not-found'));
 });
+
+for (const [outcome, email] of [['declined', 'ada@shop.test'], ['action-required', null], ['processing', null]]) {
+  test(`a login ${email ? 'keeps' : 'leaves out'} the email of a guest whose payment is ${outcome}`, async () => {
+    const browser = shop.browser();
+    await browser.carts.add({ sku: 'MUG' });
+    await browser.carts.update({ email: 'ada@shop.test' });
+    await browser.carts.pay((await browser.checkout()).id, new Bank().card(outcome));
+    browser.customer = `after ${outcome}`;
+    assert.equal((await browser.carts.get()).cart.email, email);
+  });
+}

@@ -1,18 +1,17 @@
-// Deletes the buyer's details from a guest cart that still has lines after a sale, because the computer may be shared.
-import { buyerDeletion } from '../buyer.js';
+// Deletes the buyer's details from a guest cart after a sale or before a login merge, because the computer may be shared.
+import { awaitsPayment, buyerDeletion, isUnpaid, unreadCheckout } from '../buyer.js';
 import { sold } from '../purchases.js';
-import type { Cart, Checkout } from '../types.js';
+import { isOverload } from '../request.js';
+import type { Cart, Checkout, PayResult, Snapshot } from '../types.js';
 import { isKeyReused } from './context.js';
 import { asGuest, type Guest } from './cookies.js';
-import { isGone } from './error.js';
+import { CartdError, isGone, unlessGone } from './error.js';
 import type { Session } from './session.js';
 import { Deadline, segment, type Reply } from './transport.js';
 
 /** Reports whether a checkout's payment is past, or can no longer begin. */
 function hasEnded(checkout: Checkout): boolean {
-  const { state, payment } = checkout;
-  const awaitsPayment = payment?.state === 'pending' || payment?.processing;
-  return sold(checkout) || (state !== 'open' && !awaitsPayment);
+  return sold(checkout) || (checkout.state !== 'open' && !awaitsPayment(checkout));
 }
 
 /** Deletes the details of `sales` from the cart in `reply`, and returns the cart as it is afterward. */
@@ -25,7 +24,7 @@ async function deleteDetails(session: Session, guest: Guest, reply: Reply<Cart>,
   const headers = { ...asGuest(guest), 'Cart-Context': reply.response.headers.get('Cart-Context'), 'Idempotency-Key': `buyer-${sold_by ?? id}` };
   try {
     const changed = await session.call<Cart>('PATCH', `/carts/${segment(guest.id)}`, headers, changes);
-    session.wrote(changed.response);
+    session.cookies.saveContext(guest.id, changed.response.headers.get('Cart-Context'));
     return changed;
   } catch (error) {
     if (!isKeyReused(error)) throw error;
@@ -51,4 +50,46 @@ export async function forgetBuyer(session: Session, guest: Guest, reply: Reply<C
   const rest = undecided.filter((_, i) => isUndecided(results[i]));
   if (rest.length < undecided.length) session.cookies.updateIfWritable({ guest: { ...guest, undecided: rest } });
   return after;
+}
+
+/** Reports whether a node has asked for fewer requests, which says nothing about the ledger. */
+const isThrottled = (error: unknown): boolean => error instanceof CartdError && (error.problem.status === 429 || isOverload(error.problem));
+
+/** Settles a checkout's payment, and reports whether it is paid, is being processed, or has an unknown outcome. */
+async function mayBePaid(session: Session, guest: Guest, id: string, deadline: Deadline): Promise<boolean> {
+  const settling = session.transport.call<PayResult>({ method: 'POST', path: `/checkouts/${id}/settle`, headers: asGuest(guest), deadline, rounds: 1 });
+  return settling.then(({ body }) => !isUnpaid(body), () => true);
+}
+
+/**
+ * Returns the guest's undecided checkouts that are paid or may be paid. If a guest does not return from the provider,
+ * cartd notices the payment only later.
+ * @param cart the guest cart, or undefined if it is gone, as after a merge that the cookie could not record
+ */
+export async function findPossibleSales(session: Session, guest: Guest, cart?: Cart): Promise<Checkout[]> {
+  // The login must succeed while the ledger or the provider is down, so this leaves time for the merge.
+  const deadline = new Deadline(session.deadline.remaining / 2);
+  const check = async (id: string): Promise<Checkout[]> => {
+    try {
+      const checkout = await session.readGuestCheckout(guest, id, deadline);
+      if (sold(checkout)) return [checkout];
+      if (!awaitsPayment(checkout)) return [];
+      const isPossible = !cart || (await mayBePaid(session, guest, id, deadline));
+      return isPossible ? [checkout] : [];
+    } catch (error) {
+      if (isThrottled(error)) throw error;
+      return isGone(error) ? [] : [unreadCheckout(id, cart ?? {})];
+    }
+  };
+  const found = await Promise.all((guest.undecided ?? []).map(check));
+  return found.flat();
+}
+
+/** Deletes the details of `sales` from a guest cart that is about to be merged. It returns the context for that merge. */
+export async function deleteBeforeMerge(session: Session, guest: Guest, { cart, context }: Snapshot, sales: Checkout[]): Promise<string> {
+  const changes = buyerDeletion(cart, sales);
+  if (!changes) return context;
+  const headers = { ...asGuest(guest), 'Cart-Context': context };
+  const changed = await unlessGone(session.call<Cart>('PATCH', `/carts/${segment(guest.id)}`, headers, changes));
+  return changed?.response.headers.get('Cart-Context') ?? context;
 }

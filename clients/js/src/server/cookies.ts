@@ -80,7 +80,8 @@ function preferComplete(carts: CreatedCart[]): CreatedCart[] {
 function parseSaved(value: string): Saved {
   try {
     const { currency, guest, bought, merged, confirmed } = JSON.parse(value);
-    const { checkouts, undecided } = guest ?? {};
+    // Older releases recorded only `checkouts`.
+    const { checkouts, undecided = checkouts } = guest ?? {};
     const idsIn = (list?: string[]) => [list ?? []].flat().filter(isWord).slice(-maxCheckouts);
     return {
       currency: isWord(currency) ? currency : undefined,

@@ -3,8 +3,8 @@ import { leavesLines } from '../lines.js';
 import { isOverload } from '../request.js';
 import { keepInOrder } from '../saved.js';
 import type { Cart, Checkout, MergeReport, PayResult, Snapshot } from '../types.js';
-import { forgetBuyer } from './buyer.js';
-import { asGuest, hasCheckouts, maxCheckouts, type CartCookies, type GuestKey } from './cookies.js';
+import { deleteBeforeMerge, findPossibleSales, forgetBuyer } from './buyer.js';
+import { asGuest, hasCheckouts, maxCheckouts, type CartCookies, type GuestKey, type Saved } from './cookies.js';
 import { digest } from './digest.js';
 import { combineDuplicates } from './duplicates.js';
 import { CartdError, cartdError, isGone, isRejection, unlessGone } from './error.js';
@@ -168,20 +168,24 @@ export class Session {
     const { guest } = this.cookies.read();
     if (!guest) return undefined;
     // A bought cart still has the buyer's email and addresses, and the customer may be someone else.
-    const { bought } = hasCheckouts(guest) ? await this.#loadGuest() : {};
+    const { snapshot, bought } = hasCheckouts(guest) ? await this.#loadGuest() : {};
     if (bought) return void this.cookies.updateIfWritable({ guest: undefined, bought });
+    const sales = await findPossibleSales(this, guest, snapshot?.cart);
+    const guestContext = snapshot ? await deleteBeforeMerge(this, guest, snapshot, sales) : this.cookies.context(guest.id);
+    // The buyer may still return from the provider, and needs the guest's token to see the order.
+    const withoutGuest: Saved = { guest: undefined, ...(sales.length && { bought: { id: guest.id, token: guest.token } }) };
     const before = this.selects ? await this.#readBeforeMerge(guest) : [];
     try {
-      const reply = await withContext(this.cookies.context(guest.id), (context) =>
+      const reply = await withContext(guestContext, (context) =>
         this.call<Cart & { merge_report: MergeReport }>('POST', '/me/cart/merge', this.credentials, { cart_id: guest.id, token: guest.token, cart_context: context }));
       const { merge_report: report, ...cart } = reply.body;
       const merged = { id: guest.id, into: cart.id };
-      this.cookies.updateIfWritable({ guest: undefined, merged });
+      this.cookies.updateIfWritable({ ...withoutGuest, merged });
       this.wrote(reply.response);
       return { ...merged, report, snapshot: await this.#keepInOrder({ ...snapshotOf(reply), cart }, before) };
     } catch (error) {
       if (!isGone(error)) throw error;
-      this.cookies.updateIfWritable({ guest: undefined });
+      this.cookies.updateIfWritable(withoutGuest);
     }
   }
 
