@@ -67,7 +67,7 @@ export async function logIn(_: Message, form: FormData) {
 }
 
 export async function logOut() {
+  await carts.logOut(); // It needs the customer's id, so the session ends afterward.
   await endSession();
-  await carts.logOut();
   redirect('/');
 }

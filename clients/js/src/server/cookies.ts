@@ -6,7 +6,7 @@
 // Handlers for several currencies may have the same cookie name. The first to use that name keeps it, and the others
 // append their currency.
 import { environment } from './environment.js';
-import { ifWritable, type CookieAttributes, type CookieJar } from './jar.js';
+import { ifWritable, memoryJar, type CookieAttributes, type CookieJar } from './jar.js';
 
 export interface CookieOptions extends Partial<Pick<CookieAttributes, 'path' | 'domain' | 'secure' | 'sameSite'>> {
   name?: string;
@@ -46,6 +46,18 @@ export interface Saved {
   confirmed?: { form: string; checkout: string };
 }
 
+/** The contents of the cookies that a login merge needs, for one currency. */
+export interface UnmergedCart {
+  currency: string;
+  guest: Guest;
+  /** The guest cart and the carts that were created concurrently, or nothing if there are none of the latter. */
+  created: CreatedCart[];
+  /** The context of the guest's last write, or ''. */
+  context: string;
+  /** When the cookies were read, in ms since the epoch. */
+  at: number;
+}
+
 /** The longest lifetime that browsers allow, in seconds. cartd decides when the cart expires. */
 const cartLifetime = 400 * 86_400;
 
@@ -54,6 +66,12 @@ const contextLifetime = 600;
 
 /** Browsers drop cookies over 4 KiB. */
 const maxContext = 3000;
+
+/** The longest value of the cookie with the sealed carts, after URL encoding. */
+const maxSealed = 3500;
+
+/** The longest context in a sealed cart. A longer one would leave too little space for the tokens. */
+const maxSealedContext = 1000;
 
 /** How many of a guest's checkouts are remembered. Any of them may be the one that completes. */
 export const maxCheckouts = 4;
@@ -109,6 +127,16 @@ export class CartCookies {
     this.#baseName = name;
     // Safari rejects secure cookies from http://localhost.
     this.#attributes = { path: '/', sameSite: 'lax', secure: environment('NODE_ENV') !== 'development', ...attributes, httpOnly: true };
+  }
+
+  /** Returns cookies that exist only in memory, and that have the contents of `cart`. */
+  static of({ currency, guest, created, context, at }: UnmergedCart): CartCookies {
+    const cookies = new CartCookies(memoryJar(), currency);
+    cookies.update({ guest });
+    // `created` derives the displaced cart from the browser's order, in which that cart is the first.
+    for (const cart of [...created.filter(({ displaced }) => displaced), ...created]) cookies.recordCreation(cart);
+    if (Date.now() - at < contextLifetime * 1000) cookies.saveContext(guest.id, context);
+    return cookies;
   }
 
   /** The name of the cart's cookie. */
@@ -214,7 +242,32 @@ export class CartCookies {
     } catch {} // Without it, the next read may come from a node that has not seen the write yet.
   }
 
-  /** Deletes the cookies of all currencies that share this cookie name. */
+  /** Returns the guest carts of all currencies that share this cookie name. */
+  unmerged(): UnmergedCart[] {
+    const currencies = new Set(this.#cartNames().map((name) => parseSaved(this.#get(name)).currency ?? this.#currency));
+    return [...currencies].flatMap((currency) => {
+      const cookies = new CartCookies(this.jar, currency, { name: this.#baseName });
+      const { guest } = cookies.read();
+      if (!guest) return [];
+      const created = cookies.created();
+      const context = cookies.context(guest.id);
+      return { currency, guest, created: created.length > 1 ? created : [], context: context.length > maxSealedContext ? '' : context, at: Date.now() };
+    });
+  }
+
+  /** Returns the sealed carts of all customers and currencies, oldest first. */
+  sealed(): string[] {
+    return this.#get(`${this.#baseName}_sealed`).split('.').filter(Boolean);
+  }
+
+  /** Replaces the sealed carts. It drops the oldest if they do not fit in one cookie. */
+  saveSealed(carts: string[]): void {
+    const value = carts.join('.');
+    if (encodeURIComponent(value).length > maxSealed) return this.saveSealed(carts.slice(1));
+    this.#set(`${this.#baseName}_sealed`, value, value ? cartLifetime : 0);
+  }
+
+  /** Deletes the cookies of all currencies that share this cookie name, except for the sealed carts. */
   clear() {
     this.#delete(this.#cartNames().flatMap((name) => [name, `${name}_context`]));
     this.#delete(this.#namesFrom(`${this.#baseName}_new_`).filter((name) => /_new_[A-Z]{3}_[\w-]{22}$/.test(name)));

@@ -32,7 +32,7 @@ export interface CartHandlerOptions extends Connection {
   writeTimeout?: number;
   /** Returns the `order_id` with which `pay` completes a checkout. It must return the same id on every call. */
   orderId?: (checkout: Checkout) => string | Promise<string>;
-  /** Receives the errors that `snapshot`, `submit`, `availability`, `handle` and `pay` handle themselves. The default logs them. */
+  /** Receives the errors that `snapshot`, `submit`, `logOut`, `availability`, `handle` and `pay` handle themselves. The default logs them. */
   onError?: (error: unknown) => void;
 }
 

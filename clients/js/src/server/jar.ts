@@ -34,6 +34,16 @@ export function jarOf(request: Request, responseHeaders?: Headers): CookieJar {
   };
 }
 
+/** Returns an empty jar that belongs to no request. */
+export function memoryJar(): CookieJar {
+  const values = new Map<string, string>();
+  return {
+    get: (name) => values.get(name),
+    getAll: () => [...values.keys()].map((name) => ({ name })),
+    set: (name, value, { maxAge }) => (maxAge ? values.set(name, value) : values.delete(name)),
+  };
+}
+
 /** Sets a cookie in place of an earlier value in `headers`, so that the response does not grow with each command. */
 function replaceCookie(headers: Headers, name: string, header: string): void {
   const others = headers.getSetCookie().filter((other) => !other.startsWith(`${name}=`));

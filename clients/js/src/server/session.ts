@@ -10,8 +10,17 @@ import { combineDuplicates } from './duplicates.js';
 import { CartdError, cartdError, isGone, isRejection, unlessGone } from './error.js';
 import type { CookieJar } from './jar.js';
 import { Deadline, segment, type Call, type Reply, type Transport } from './transport.js';
+import { mergeSealed } from './unmerged.js';
 
 type Credentials = Record<string, string>;
+
+/** The result of merging the guest cart `id` into the customer cart `into`. */
+export interface Merged {
+  id: string;
+  into: string;
+  snapshot: Snapshot;
+  report: MergeReport;
+}
 
 export const snapshotOf = ({ response, body }: Reply<Cart>): Snapshot => ({ cart: body, context: response.headers.get('Cart-Context') ?? '' });
 
@@ -46,6 +55,11 @@ export class Session {
     if (this.customer) return { 'Cart-Customer': String.fromCharCode(...new TextEncoder().encode(this.customer)) };
     const { guest } = this.cookies.read();
     return guest ? asGuest(guest) : {};
+  }
+
+  /** Returns a session for other cookies, with the same customer and deadline. */
+  withCookies(cookies: CartCookies, currency: string): Session {
+    return new Session(this.transport, cookies, currency, this.customer, this.deadline, this.selects);
   }
 
   call<T>(method: string, path: string, headers: Call['headers'], body?: object) {
@@ -163,7 +177,7 @@ export class Session {
    * Merges the browser's guest cart, if any, into the customer's cart. While cookies are read-only the guest cart stays
    * in the cookie, and each request repeats the merge, which is idempotent.
    */
-  async merge(): Promise<{ id: string; into: string; snapshot: Snapshot; report: MergeReport } | undefined> {
+  async merge(): Promise<Merged | undefined> {
     await this.#prepare();
     const { guest } = this.cookies.read();
     if (!guest) return undefined;
@@ -224,8 +238,9 @@ export class Session {
     return (this.#prepared ??= run());
   }
 
-  /** Is like `merge`, but leaves the guest cart alone if cartd rejects the merge, as for carts far over the limits. */
-  #mergeIfPossible() {
+  /** Merges the sealed carts and the guest cart. It leaves a cart alone if cartd rejects the merge, as for carts far over the limits. */
+  async #mergeIfPossible(): Promise<Merged | undefined> {
+    await mergeSealed(this);
     return this.merge().catch((error) => {
       if (!isRejection(error)) throw error;
       return undefined;

@@ -14,6 +14,7 @@ import { handOff } from './handoff.js';
 import { restore } from './reminders.js';
 import { snapshotOf, type Session } from './session.js';
 import { segment, strict } from './transport.js';
+import { logOut, mergeSealed } from './unmerged.js';
 
 export interface QuotedSnapshot extends Snapshot {
   quote: Quote;
@@ -77,7 +78,10 @@ export interface Shopper {
    * @param customer the customer's id, if the `customer` option does not return it yet during this request
    */
   logIn(customer?: string): Promise<MergeReport | undefined>;
-  /** Forgets this browser's carts and checkouts. It works while cartd is down. */
+  /**
+   * Forgets this browser's carts and checkouts. It works while cartd is down. Call it while the `customer` option still
+   * returns the customer's id, so that the customer keeps the lines of a guest cart that has not been merged yet.
+   */
   logOut(): Promise<void>;
   /** Copies the lines and discount codes of a reminder link. It returns undefined if the code is invalid or that cart is empty. */
   restore(code: string): Promise<Snapshot | undefined>;
@@ -205,9 +209,11 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     async logIn(customer) {
       const session = await open('write', customer);
       if (!session.customer) throw new TypeError('logIn: no customer is logged in; pass the id, or return it from the `customer` option');
-      return (await session.merge())?.report;
+      const sealedReport = await mergeSealed(session);
+      return (await session.merge())?.report ?? sealedReport;
     },
-    logOut: async () => (await open('write')).cookies.clear(),
+    // A logout has the shorter timeout, so that it does not wait long while cartd is down.
+    logOut: async () => logOut(await open('read'), onError),
     restore: async (code) => restore(await open('write'), code),
     handOff: async (code) => handOff(await open('write'), code),
   };

@@ -115,6 +115,14 @@ export class Transport {
     throw new CartdError({ ...cartUnavailable }, { cause, retryAfter });
   }
 
+  /** Returns an AES-GCM key that depends only on the API key and on `purpose`, so that all of a shop's servers have it. */
+  async deriveKey(purpose: string): Promise<CryptoKey> {
+    const encoder = new TextEncoder();
+    const secret = await crypto.subtle.importKey('raw', encoder.encode(`cartd secret for ${this.#apiKey}`), 'HKDF', false, ['deriveKey']);
+    const derivation: HkdfParams = { name: 'HKDF', hash: 'SHA-256', salt: new Uint8Array(), info: encoder.encode(purpose) };
+    return crypto.subtle.deriveKey(derivation, secret, { name: 'AES-GCM', length: 256 }, false, ['encrypt', 'decrypt']);
+  }
+
   /** Builds the request once, so that all attempts have the same idempotency key. */
   #init({ method, asShop, headers: given = {}, body }: Call): RequestInit {
     const headers = new Headers({ Authorization: `${asShop ? 'Bearer' : 'Shopper'} ${this.#apiKey}` });
