@@ -20,7 +20,7 @@ import (
 // Network errors and temporary failures are retried under one idempotency key, so a write counts once. If a write still fails
 // without a definite response, it may have been applied. To repeat it safely yourself, choose its key with [Header].
 //
-// A BackEnd remembers nothing about carts. Each cart that it returns has a [Cart.Context]; pass it to [Seen] in the next call.
+// A BackEnd stores no cart state. Each cart that it returns has a [Cart.Context]; pass that to [Seen] in the next call.
 type BackEnd struct {
 	// HTTP sends the requests. If nil, http.DefaultClient is used. See [CheckRedirect] for the handling of redirects.
 	HTTP HttpRequestDoer
@@ -63,10 +63,10 @@ func (b *BackEnd) forShopper(token, customer string) *BackEnd {
 	return &shopper
 }
 
-// DeriveSecret returns 32 bytes that depend only on the API key and on purpose, and reveal nothing about the key. Servers with the same
-// key get the same secret, which package shop uses to encrypt a cookie. It sends no request.
+// DeriveSecret derives a 32-byte secret from the API key and purpose. The secret reveals nothing about the key, and is the same on
+// all servers with that key. Package shop uses it to encrypt a cookie. DeriveSecret sends no request.
 func (b *BackEnd) DeriveSecret(purpose string) []byte {
-	mac := hmac.New(sha256.New, []byte("cartd secret for "+b.key)) // HMAC hashes a long key, and nodes have the hash of the API key
+	mac := hmac.New(sha256.New, []byte("cartd secret for "+b.key)) // the prefix keeps the HMAC key distinct from the stored key hash
 	mac.Write([]byte(purpose))
 	return mac.Sum(nil)
 }
@@ -167,7 +167,7 @@ func changesInTransit(value string) bool {
 	return strings.ContainsFunc(value, isControl) || strings.Trim(value, " ") != value
 }
 
-// localProblem returns the rejection of a request that is not worth sending.
+// localProblem returns the error for an invalid request that the client rejects without sending it.
 func localProblem(problemType string, status int, detail string) *Problem {
 	return &Problem{Type: problemType, Status: status, Title: http.StatusText(status), Detail: detail}
 }

@@ -50,7 +50,7 @@ func (b *BackEnd) ApplyOperations(ctx context.Context, id CartID, body Operation
 	return fetch[OperationResults](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/operations", []string{id}, body, editors})
 }
 
-// PutDiscountCode adds a discount code. The shop's quote endpoint decides what it is worth.
+// PutDiscountCode adds a discount code. The shop's quote endpoint determines the discount.
 func (b *BackEnd) PutDiscountCode(ctx context.Context, id CartID, code DiscountCode, editors ...RequestEditorFn) (*Cart, error) {
 	return fetch[Cart](ctx, b, call{http.MethodPut, "/v1/carts/{cart_id}/discount-codes/{code}", []string{id, code}, nil, editors})
 }
@@ -80,7 +80,7 @@ func (b *BackEnd) MergeCustomer(ctx context.Context, id CustomerID, body Custome
 	return fetch[MergedCartList](ctx, b, call{http.MethodPost, "/v1/customers/{customer_id}/merge", []string{id}, body, editors})
 }
 
-// CreateToken issues another token for a guest's cart, as for a reminder link.
+// CreateToken issues another token for a guest's cart, for example for a reminder link.
 func (b *BackEnd) CreateToken(ctx context.Context, id CartID, editors ...RequestEditorFn) (*IssuedToken, error) {
 	return fetch[IssuedToken](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/tokens", []string{id}, nil, editors})
 }
@@ -95,7 +95,7 @@ func (b *BackEnd) HandOffCart(ctx context.Context, id CartID, body HandoffReques
 	return fetch[Handoff](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/handoff", []string{id}, body, editors})
 }
 
-// GetAvailability tells a product page which products can be bought.
+// GetAvailability reports which products can be bought, for use on a product page.
 func (b *BackEnd) GetAvailability(ctx context.Context, currency string, skus []string, editors ...RequestEditorFn) (*AvailabilityList, error) {
 	return fetch[AvailabilityList](ctx, b, call{http.MethodGet, "/v1/availability" + query(map[string]any{"currency": currency, "sku": skus}), nil, nil, editors})
 }

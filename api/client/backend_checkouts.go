@@ -55,7 +55,7 @@ func (b *BackEnd) CompleteCheckout(ctx context.Context, id CheckoutID, body Chec
 	return fetch[Checkout](ctx, b, call{http.MethodPost, "/v1/checkouts/{checkout_id}/complete", []string{id}, body, editors})
 }
 
-// GetHoldUsage returns how much of a hold's key is sold and pending.
+// GetHoldUsage returns the sold and pending quantities for a hold key.
 func (b *BackEnd) GetHoldUsage(ctx context.Context, key string, editors ...RequestEditorFn) (*HoldUsage, error) {
 	return fetch[HoldUsage](ctx, b, call{http.MethodGet, "/v1/holds" + query(map[string]any{"key": key}), nil, nil, editors})
 }

@@ -33,7 +33,7 @@ func (b *BackEnd) ListTasks(ctx context.Context, editors ...RequestEditorFn) (*T
 	return fetch[TaskList](ctx, b, call{http.MethodGet, "/v1/tasks", nil, nil, editors})
 }
 
-// ExplainCart returns the writes behind each of a cart's quantities.
+// ExplainCart returns the writes that produced each quantity in a cart.
 func (b *BackEnd) ExplainCart(ctx context.Context, id CartID, editors ...RequestEditorFn) (*Explanation, error) {
 	return fetch[Explanation](ctx, b, call{http.MethodGet, "/v1/carts/{cart_id}/explanation", []string{id}, nil, editors})
 }

@@ -143,7 +143,7 @@ func TestOpeningHasOneResult(t *testing.T) {
 			t.Errorf("got %+v and then %+v, want one checkout for 4.50 EUR", opened, repeated)
 		}
 
-		// A conflict has the context from which to try again.
+		// A conflict includes the context for the retry.
 		_, err := b.OpenCheckout(ctx, quoted.ID, client.Seen(quoted.Context), client.ExpectTotal(client.Money{Amount: 1, Currency: "EUR"}))
 		conflict, _ := errors.AsType[*client.Problem](err)
 		check(b.OpenCheckout(ctx, quoted.ID, client.Seen(conflict.Cart.Context), client.ExpectQuote(*conflict.Quote)))

@@ -28,17 +28,18 @@ func parseNodes(list string) (*nodes, error) {
 	return n, nil
 }
 
-// A route takes the attempts of one request from node to node. The zero route leaves the request's URL as it is.
+// A route selects the node for each attempt of one request. The zero route leaves the request's URL unchanged.
 type route struct {
 	nodes   *nodes
 	current int64
-	failed  int // the number of attempts that made the route move on
+	failed  int // the number of failovers so far
 }
 
 // route returns a route that starts at the preferred node.
 func (n *nodes) route() route { return route{nodes: n, current: n.preferred.Load()} }
 
-// address returns r for the current node. If the route has nodes, r's URL has only a path and a query.
+// address returns a copy of r that is addressed to the current node. If the route has nodes, r's URL must have only a path and a
+// query.
 func (t *route) address(r *http.Request) *http.Request {
 	if t.nodes == nil {
 		return r
@@ -53,7 +54,8 @@ func (t *route) address(r *http.Request) *http.Request {
 	return addressed
 }
 
-// moveOn leaves the current node, also for later requests. It reports whether this request has yet to try the next one.
+// moveOn fails over to the next node, which later requests then try first. It reports whether this request has not tried that node
+// yet.
 func (t *route) moveOn() bool {
 	if t.nodes == nil {
 		return false

@@ -68,7 +68,7 @@ func TestBackEndFailsOver(t *testing.T) {
 						ctx, cancel = context.WithTimeout(ctx, test.deadline)
 						defer cancel()
 					}
-					_, _ = b.ForGuest("token").AddLineItem(ctx, "x", LineItemAdd{SKU: "MUG"}) // the attempts tell the outcome
+					_, _ = b.ForGuest("token").AddLineItem(ctx, "x", LineItemAdd{SKU: "MUG"}) // the test checks the attempts
 				}
 				if got := strings.Join(nodes.log, " "); got != test.want || len(nodes.keys) != 2 {
 					t.Errorf("got the attempts %s with %d keys, want %s with one key for each call", got, len(nodes.keys), test.want)

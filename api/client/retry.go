@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// defaultRetryTimeout is how long a request is retried if it has no deadline and the patience is zero.
+	// defaultRetryTimeout is how long a request is retried if it has no deadline and Patience is zero.
 	defaultRetryTimeout = 10 * time.Second
 	// The delay between attempts doubles from minBackoff to maxBackoff. It is jittered so that clients that failed
 	// together do not retry together.
@@ -30,8 +30,8 @@ type sender struct {
 	route    route
 }
 
-// send repeats r until it gets a definite response or runs out of patience. All attempts of a write have one idempotency key.
-// If the error is a [*Problem], the response that carried it may be returned too.
+// send retries r until it gets a definite response or the retry timeout expires. All attempts of a write have the same idempotency
+// key. If the error is a [*Problem], the response that carried it may be returned too.
 func (s sender) send(r *http.Request) (*http.Response, []byte, error) {
 	if r.Method != http.MethodGet && !creates(r) {
 		setDefault(r.Header, "Idempotency-Key", rand.Text())
@@ -66,7 +66,8 @@ func (s sender) send(r *http.Request) (*http.Response, []byte, error) {
 			// If the shop cannot create payments, each repeat would use up one of the checkout's attempts.
 			return response, nil, err
 		case hasUntriedNode && problem != ProblemOverloaded && r.Context().Err() == nil:
-			// Try it at once, even if a node that hung has used up the patience. After an overload, that would multiply the load.
+			// Try the next node immediately, even if an unresponsive node has used up the retry timeout. An overload is excluded,
+			// because immediate retries would multiply the load.
 		case !outlasts(retryCtx, delay):
 			return response, nil, err
 		case !sleep(retryCtx, delay+jitter(backoff, problem)):
@@ -84,7 +85,7 @@ func (s sender) send(r *http.Request) (*http.Response, []byte, error) {
 	}
 }
 
-// blamesNode reports whether another node may do better after a failed attempt at r. response is nil if none arrived.
+// blamesNode reports whether a failed attempt at r may succeed on another node. response is nil if no response arrived.
 func blamesNode(r *http.Request, response *http.Response) bool {
 	if response == nil {
 		return !errors.Is(r.Context().Err(), context.Canceled)
