@@ -9,7 +9,7 @@ import (
 // confirmationPeriod is how long after the start of an attempt its payment may stay unconfirmed before it is canceled.
 const confirmationPeriod = time.Minute
 
-// attempts returns the attempts that cartd shows.
+// attempts returns the payment attempts that cartd reports.
 func (c *collector) attempts() []client.Payment {
 	if c.checkout.Payment == nil {
 		return nil

@@ -29,7 +29,7 @@ func check[T any](v T, err error) T {
 var (
 	mug     = client.LineItemAdd{SKU: "MUG"}
 	tea     = client.LineItemAdd{SKU: "TEA"}
-	twoRare = client.LineItemAdd{SKU: "RARE", Quantity: new(2)} // all that is in stock
+	twoRare = client.LineItemAdd{SKU: "RARE", Quantity: new(2)} // the entire stock
 	buyer   = client.CartPatch{Email: new("ada@shop.example"), ShippingAddress: &client.Address{Country: "DE"}}
 	shopURL = check(url.Parse("https://shop.example/"))
 )

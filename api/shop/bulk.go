@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// maxBatch is the most operations that cartd accepts in one request.
+	// maxBatch is the maximum number of operations that cartd accepts in one request.
 	maxBatch = 100
-	// maxBatchSize is the most bytes of operations in one request. It leaves room for their list within cartd's 64 KiB.
+	// maxBatchSize is the maximum size of the operations in one request, in bytes. The rest of cartd's 64 KiB limit is for the
+	// enclosing JSON.
 	maxBatchSize = 63 << 10
 )
 
@@ -28,7 +29,7 @@ type RejectedItem struct {
 	Problem *client.Problem
 }
 
-// ItemsOf returns the items that [Shopper.AddAll] needs to add lines again, such as those of an earlier checkout. They get today's
+// ItemsOf converts lines, such as those of an earlier checkout, to items for [Shopper.AddAll]. The items are added at current
 // prices.
 func ItemsOf(lines []client.LineItem) []client.LineItemAdd {
 	items := make([]client.LineItemAdd, len(lines))
@@ -38,9 +39,9 @@ func ItemsOf(lines []client.LineItem) []client.LineItemAdd {
 	return items
 }
 
-// AddAll adds any number of items, as for a quick order or a reorder. It skips those that cartd rejects, such as an unknown SKU or
-// a quantity above the stock, and returns them in order. Offer only those for correction: the whole list, in a new form, would add
-// the others again.
+// AddAll adds any number of items, for example for a quick order or a reorder. It skips the items that cartd rejects, such as an
+// unknown SKU or a quantity above the stock, and returns them in order. Let the shopper correct only the rejected items: submitting
+// the whole list in a new form would add the accepted items again.
 //
 // After an error, some items may have been added. If the form has a [Shopper.FormState], submitting it again adds only the others.
 func (s *Shopper) AddAll(ctx context.Context, items []client.LineItemAdd) (*client.Cart, []RejectedItem, error) {
@@ -55,7 +56,7 @@ func (s *Shopper) AddAll(ctx context.Context, items []client.LineItemAdd) (*clie
 	}
 	s.recordProgress()
 
-	if len(rejected) == len(items) { // no response has had the cart
+	if len(rejected) == len(items) { // no response contained the cart
 		cart, err := s.Cart(ctx)
 		return cart, rejected, err
 	}
@@ -63,7 +64,8 @@ func (s *Shopper) AddAll(ctx context.Context, items []client.LineItemAdd) (*clie
 	return own.Cart, rejected, nil
 }
 
-// addAll adds items to own in batches. Each operation's ID derives from key, so an item counts once whichever batch it arrives in.
+// addAll adds items to own in batches. Each operation's ID derives from key, so an item is added only once, even if a retry puts it
+// in another batch.
 func (s *Shopper) addAll(ctx context.Context, own *ownCart, items []client.LineItemAdd, key string) ([]RejectedItem, error) {
 	b := bulkAdd{shopper: s, own: own, items: items, key: key}
 	var batch []int
@@ -116,7 +118,7 @@ func (b *bulkAdd) reject(i int, p *client.Problem) {
 	b.rejected = append(b.rejected, RejectedItem{Index: i, Item: b.items[i], Problem: p})
 }
 
-// send adds a batch. A batch is atomic, so after a rejection it is sent again without the items at fault.
+// send adds a batch. A batch is atomic, so after a rejection it is sent again without the invalid items.
 func (b *bulkAdd) send(ctx context.Context, batch []int) error {
 	for len(batch) > 0 {
 		var body client.OperationBatch
@@ -156,7 +158,7 @@ func (b *bulkAdd) rejectNamed(batch []int, p *client.Problem) (rest []int) {
 		fault := p.Errors[at]
 		own := client.Problem{Type: p.Type, Status: p.Status, Title: p.Title, Instance: p.Instance, Detail: asSentence(fault.Detail)}
 		if at == 0 {
-			own = *p // its other fields, such as MaxQuantity, describe the first fault
+			own = *p // the other fields, such as MaxQuantity, describe the first error
 		}
 		own.Errors = []client.FieldError{{Pointer: strings.TrimPrefix(fault.Pointer, prefix), Detail: fault.Detail}}
 		b.reject(i, &own)
@@ -164,7 +166,7 @@ func (b *bulkAdd) rejectNamed(batch []int, p *client.Problem) (rest []int) {
 	return rest
 }
 
-// bisect finds the items at fault in a batch whose rejection p names none, and adds the others.
+// bisect finds the invalid items of a batch if the problem p does not identify them, and adds the valid items.
 func (b *bulkAdd) bisect(ctx context.Context, batch []int, p *client.Problem) error {
 	if len(batch) == 1 {
 		b.reject(batch[0], p)
@@ -177,7 +179,7 @@ func (b *bulkAdd) bisect(ctx context.Context, batch []int, p *client.Problem) er
 	return b.send(ctx, batch[half:])
 }
 
-// asSentence gives the detail of a field's error the form of a problem's detail.
+// asSentence formats the detail of a field error as a sentence, like the detail of a problem.
 func asSentence(detail string) string {
 	if detail == "" {
 		return ""

@@ -10,11 +10,12 @@ import (
 	"cartd/api/client"
 )
 
-// ledgerTimeout limits the search for a guest's sales, because the shopper must be able to go on while the ledger is down.
+// ledgerTimeout limits the lookup of a guest's checkouts, so that the cart stays usable while the ledger is down.
 const ledgerTimeout = 2 * time.Second
 
-// noticeSales keeps a buyer's email and addresses, which a sale leaves in the cart, from the next person at the computer. If the
-// guest has bought everything, the browser leaves the cart, and the result is nil. If lines remain, the details are deleted.
+// noticeSales checks the guest's checkouts for a sale. A sale leaves the buyer's email and addresses in the cart, and the next user
+// of the browser must not see them. If the guest has bought everything, noticeSales retires the cart and returns nil. If lines
+// remain, it deletes those details.
 func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownCart, error) {
 	if len(own.LineItems) == 0 && len(g.Whole) > 0 {
 		checkouts, unknown, err := readCheckouts(ctx, own, g.Whole)
@@ -22,7 +23,7 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 			return nil, err
 		}
 		isCompleted := func(c *client.Checkout) bool { return c.State == client.CheckoutStateCompleted }
-		if len(unknown) > 0 || slices.ContainsFunc(checkouts, isCompleted) { // giving up an empty cart loses no lines
+		if len(unknown) > 0 || slices.ContainsFunc(checkouts, isCompleted) { // retiring an empty cart loses no lines
 			s.cookies.retire(g)
 			return nil, nil
 		}
@@ -61,8 +62,8 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 	return own, nil
 }
 
-// mayBePaid reports whether the provider has taken a checkout's money, is processing its payment, or does not say. A guest who does not
-// return from the provider leaves a payment that cartd notices only later.
+// mayBePaid reports whether a checkout's payment has succeeded, is being processed, or has an unknown status. It settles the payment
+// first, because cartd learns the result only later if the guest does not return from the provider.
 func mayBePaid(ctx context.Context, own *ownCart, c *client.Checkout) bool {
 	if !hasPaymentInProgress(c) {
 		return false
@@ -74,7 +75,8 @@ func mayBePaid(ctx context.Context, own *ownCart, c *client.Checkout) bool {
 	return err != nil || isSold(&result.Checkout) || result.Status == client.PaymentResultStatusProcessing
 }
 
-// withDetailsOf stands in for a checkout that cannot be read, and so may have any of the cart's details.
+// withDetailsOf returns a substitute for a checkout that cannot be read. It has all of the cart's details, because the real checkout
+// may have any of them.
 func withDetailsOf(cart *client.Cart, checkoutID string) *client.Checkout {
 	return &client.Checkout{
 		ID: checkoutID, Email: cart.Email, Note: cart.Note, ShippingOption: cart.ShippingOption,
@@ -89,8 +91,8 @@ func withoutRetries(api *client.BackEnd) *client.BackEnd {
 	return &once
 }
 
-// readCheckouts returns those of a cart's checkouts that exist, and the IDs of those that cannot be read now. It fails only if the
-// caller has gone or the node asks for fewer requests, which says nothing about the ledger.
+// readCheckouts returns the checkouts that exist, and the IDs of the checkouts that cannot be read now. It fails only if ctx is done
+// or the node is limiting requests, because neither means that the ledger is down.
 func readCheckouts(ctx context.Context, own *ownCart, ids []string) (checkouts []*client.Checkout, unknown []string, err error) {
 	limited, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
@@ -126,8 +128,8 @@ func hasPaymentInProgress(c *client.Checkout) bool {
 	return payment.State == client.PaymentStatePending || orZero(payment.Processing)
 }
 
-// deleteDetails deletes the details that the cart shares with a sale. Other values were entered for the next order, because a
-// payment can take days.
+// deleteDetails deletes the cart's details that equal those of a sale. It keeps values that differ: a payment can take days, and the
+// shopper may have entered them for the next order.
 func (s *Shopper) deleteDetails(ctx context.Context, own *ownCart, sale *client.Checkout) error {
 	patch := client.CartPatch{
 		Email:           deleteIfSame(own.Email, sale.Email, client.Null),
@@ -140,7 +142,7 @@ func (s *Shopper) deleteDetails(ctx context.Context, own *ownCart, sale *client.
 		return nil
 	}
 
-	// The key makes the deletion count once, even if the browser never receives the cookie that records it.
+	// The idempotency key prevents a second deletion, even if the browser never receives the cookie that records the first.
 	key := "buyer-" + cmp.Or(orZero(sale.SoldBy), sale.ID)
 	cart, err := own.api.UpdateCart(ctx, own.ID, patch, client.Seen(own.Context), withKey(key))
 	if client.ProblemTypeOf(err) == client.ProblemIdempotencyKeyReused {

@@ -38,7 +38,7 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 	if isCurrent {
 		api = own.api
 	} else if g, ok := s.cookies.guest(form.CartID); ok && g.Bought {
-		api = s.store.backEnd.ForGuest(g.Token) // the form may be the one that bought this cart
+		api = s.store.backEnd.ForGuest(g.Token) // this may be a resubmission of the form that bought the cart
 	} else {
 		return nil, conflict
 	}
@@ -58,8 +58,8 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 	return checkout, nil
 }
 
-// Checkout returns one of the shopper's checkouts. For another shopper's, the error is [client.ProblemCheckoutNotFound]. A guest can
-// read a completed checkout until the next purchase or the logout, and so can order only the latest one again.
+// Checkout returns one of the shopper's checkouts. For another shopper's checkout, the error is [client.ProblemCheckoutNotFound]. A
+// guest can read a completed checkout until the next purchase or logout, and can therefore reorder only the latest purchase.
 func (s *Shopper) Checkout(ctx context.Context, id string) (*client.Checkout, error) {
 	return asOwner(s, id, func(api *client.BackEnd) (*client.Checkout, error) { return forReading(api).GetCheckout(ctx, id) })
 }
@@ -84,7 +84,7 @@ func asOwner[T any](s *Shopper, checkoutID string, request func(*client.BackEnd)
 		owners = append(owners, s.store.backEnd.ForCustomer(s.customer))
 	}
 	guests := s.cookies.guests()
-	slices.Reverse(guests) // the latest cart is the most likely
+	slices.Reverse(guests) // the checkout most likely belongs to the latest cart
 	for _, g := range guests[:min(len(guests), maxGuests)] {
 		owners = append(owners, s.store.backEnd.ForGuest(g.Token))
 	}

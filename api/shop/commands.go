@@ -24,7 +24,8 @@ func (s *Shopper) UpdateLine(ctx context.Context, lineItemID string, patch clien
 		write = s.write
 	}
 
-	// Setting a value again is harmless, and a shopper may go back to an earlier value on one page. A delta or a removal needs the key.
+	// Setting a value is idempotent, and is sent without the key so that a shopper can return to an earlier value on the same page.
+	// A delta or a removal needs the key.
 	onlySets := patch.QuantityDelta == nil && (patch.Quantity == nil || *patch.Quantity > 0)
 	return write(ctx, key, func(own *ownCart, seen client.RequestEditorFn) (*client.Cart, error) {
 		if onlySets {
@@ -50,8 +51,8 @@ func (s *Shopper) Clear(ctx context.Context) (*client.Cart, error) {
 	})
 }
 
-// ApplyCode adds a discount code. cartd does not check it: the shop's quote endpoint decides what it is worth. Codes are
-// case-sensitive, so pass what the shopper typed through [strings.ToUpper] if yours are in upper case.
+// ApplyCode adds a discount code. cartd does not validate it: the shop's quote endpoint determines the discount. Codes are
+// case-sensitive, so convert the shopper's input with [strings.ToUpper] if your codes are in upper case.
 func (s *Shopper) ApplyCode(ctx context.Context, code string) (*client.Cart, error) {
 	if strings.TrimSpace(code) == "" {
 		return nil, reject(client.ProblemValidationFailed, http.StatusUnprocessableEntity, "Enter a discount code.")
@@ -95,7 +96,7 @@ func (s *Shopper) write(ctx context.Context, key string, send command) (*client.
 	return cart, nil
 }
 
-// writeAsShown is like write for a command that can remove units, and so must affect only what the form's page showed.
+// writeAsShown is like write, for a command that can remove units. The command affects only the units that the form's page showed.
 func (s *Shopper) writeAsShown(ctx context.Context, key string, send command) (*client.Cart, error) {
 	form := s.form()
 	if form.Context == "" {

@@ -13,7 +13,7 @@ import (
 const (
 	// cartLifetime is the longest lifetime that browsers allow. cartd decides when a cart expires.
 	cartLifetime = 400 * 24 * time.Hour
-	// contextLifetime only has to outlast replication.
+	// contextLifetime must be longer than the replication delay.
 	contextLifetime = 10 * time.Minute
 	// maxContext keeps a context's cookie below the 4 KiB that browsers store.
 	maxContext = 3000
@@ -21,7 +21,7 @@ const (
 	maxGuests = 16
 	// maxCheckouts is how many of a guest's checkouts are remembered. Any of them may be the one that completes.
 	maxCheckouts = 4
-	// customerCart stands for the cart's ID in the name of the cookie with a customer's context.
+	// customerCart replaces the cart ID in the name of the cookie that holds a customer's context.
 	customerCart = "customer"
 )
 
@@ -30,7 +30,7 @@ type guest struct {
 	name     string // of the cookie
 	id       string
 	currency string
-	// displaced marks the browser's first cart if a later one, from the same form, takes its place.
+	// displaced marks the browser's first cart if a later cart from the same form replaces it.
 	displaced bool
 
 	Token string `json:"token"`
@@ -38,13 +38,13 @@ type guest struct {
 	Origin string `json:"origin"`
 	// Progress counts the commands that succeeded in the request that created the cart.
 	Progress int `json:"progress,omitempty"`
-	// Whole lists the latest checkouts that leave no line out.
+	// Whole lists the latest checkouts that cover all lines of the cart.
 	Whole []string `json:"whole,omitempty"`
-	// Undecided lists the latest checkouts that may have a sale which the storefront has not noticed.
+	// Undecided lists the latest checkouts that may have been completed since the storefront last checked them.
 	Undecided []string `json:"undecided,omitempty"`
-	// Sold marks a cart that is still in use, but has had a sale or may have. Its checkouts stay readable after a merge.
+	// Sold marks a cart that is still in use after a confirmed or possible sale. Its checkouts stay readable after a merge.
 	Sold bool `json:"sold,omitempty"`
-	// Bought marks a cart that the browser has left after a purchase. It only gives access to its checkouts.
+	// Bought marks a cart that was retired after a purchase. Its cookie only gives access to its checkouts.
 	Bought bool `json:"bought,omitempty"`
 }
 
@@ -179,7 +179,7 @@ func (c cookies) forget(g guest) {
 	c.deleteIf(func(name string) bool { return strings.HasPrefix(name, g.name) })
 }
 
-// retire marks a cart as bought, in place of the one that was bought before.
+// retire marks a cart as bought, and deletes the cookie of the previous bought cart.
 func (c cookies) retire(g guest) {
 	for _, earlier := range c.guests() {
 		if earlier.Bought && earlier.currency == c.currency {
@@ -189,7 +189,7 @@ func (c cookies) retire(g guest) {
 	c.save(guest{id: g.id, Token: g.Token, Bought: true})
 }
 
-// context returns the context of this browser's last write to a cart, or "" if that was long ago.
+// context returns the context of this browser's last write to a cart, or "" if its cookie has expired.
 func (c cookies) context(cartID string) string {
 	for _, cookie := range c.all() {
 		if cookie.Name == c.name(cartID)+"_context" && word.MatchString(cookie.Value) {

@@ -13,11 +13,11 @@ import (
 // formField is the name under which a form sends the result of [Shopper.FormState].
 const formField = "cartd_state"
 
-// A formState describes the page that a form is on. It is not signed: a shopper who alters it has still only a shopper's rights.
+// A formState describes the page that contains a form. It is not signed, because a shopper gains no rights by altering it.
 type formState struct {
 	// Key is unique to one rendering of the page.
 	Key string `json:"key"`
-	// CartID and Context identify what the page showed. They are empty if it showed no cart.
+	// CartID and Context identify the cart version that the page showed. They are empty if it showed no cart.
 	CartID  string `json:"cart_id,omitempty"`
 	Context string `json:"context,omitempty"`
 	// Opening has the quote that the page showed, if any.
@@ -38,8 +38,8 @@ type opening struct {
 //
 //	<input type="hidden" name="cartd_state" value="{{.FormState}}">
 //
-// The shopper of the form's request finds the field with [http.Request.FormValue], so a script can send it in the query instead.
-// The field has three effects:
+// When the form is submitted, the [Shopper] reads the field with [http.Request.FormValue], so a script can send it in the query
+// instead. The field has three effects:
 //
 //   - A form that is submitted twice counts once. A page that stays open after a command therefore needs a new value.
 //   - A removal or a new quantity affects only the units that the page showed, not those that another tab has added since.
@@ -78,9 +78,10 @@ func deriveKey(parts ...any) string {
 
 func withKey(key string) client.RequestEditorFn { return client.Header("Idempotency-Key", key) }
 
-// checkOrigin rejects a request that another site has caused.
+// checkOrigin rejects a cross-origin request.
 func (s *Shopper) checkOrigin() error {
-	// The check lets every GET pass. But a link on another site must not change the cart, even if the shop's handler accepts GET.
+	// The standard check allows every GET request. However, a link on another site must not change the cart, even if the shop's
+	// handler accepts GET.
 	asPost := s.request.WithContext(s.request.Context())
 	asPost.Method = http.MethodPost
 	if s.store.CrossOrigin.Check(asPost) != nil {
@@ -89,11 +90,11 @@ func (s *Shopper) checkOrigin() error {
 	return nil
 }
 
-// isForeignContext reports whether cartd could not use a context, as with one of another cart.
+// isForeignContext reports whether cartd rejected a context, for example because it belongs to another cart.
 func isForeignContext(err error) bool {
 	p := Rejection(err)
 	return p != nil && p.Type == client.ProblemMalformedRequest && strings.HasPrefix(p.Detail, "Cart-Context")
 }
 
-// cartChanged is the detail of a rejection of a form from before a login, a logout or a purchase.
+// cartChanged is the message for a form that was rendered before a login, a logout or a purchase.
 const cartChanged = "The cart has changed. Check it and try again."

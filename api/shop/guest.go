@@ -12,8 +12,8 @@ import (
 
 // loadGuest returns the guest's cart, or nil if there is none.
 //
-// Requests without cookies cannot be told from those of different visitors, so each of a new visitor's concurrent requests creates
-// a cart. loadGuest moves the contents of the later carts into the first.
+// Requests without cookies cannot be attributed to one visitor, so each of a new visitor's concurrent requests creates a cart.
+// loadGuest moves the contents of the later carts into the first.
 func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
 	guests := s.cookies.activeGuests()
 	preferComplete(guests)
@@ -27,7 +27,7 @@ func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
 		case s.awaitsMerge(err):
 			continue
 		case isGone(err):
-			gone = append(gone, g) // its cookie stays until another cart replaces it, because a region may be cut off
+			gone = append(gone, g) // keep the cookie until another cart replaces it: the cart may be in an unreachable region
 			continue
 		case err != nil:
 			return nil, err
@@ -46,13 +46,13 @@ func (s *Shopper) loadGuest(ctx context.Context) (*ownCart, error) {
 				return nil, err
 			}
 		}
-		return s.readGuest(ctx, g) // a concurrent request may have done the moving
+		return s.readGuest(ctx, g) // a concurrent request may have moved the contents
 	}
 	return nil, nil
 }
 
-// preferComplete puts the cart of the request that got furthest first, if the form that created the first cart was submitted again.
-// Copying the missing lines instead would count them twice when the shopper repeats that form.
+// preferComplete handles a first cart whose form was submitted twice. It moves the cart with the most successful commands to the
+// front. Copying the missing lines instead would add them twice if the shopper submitted the form again.
 func preferComplete(guests []guest) {
 	best := 0
 	for i, g := range guests {
@@ -60,13 +60,13 @@ func preferComplete(guests []guest) {
 			best = i
 		}
 	}
-	if best > 0 && !guests[0].hasCheckouts() { // a cart that may be paid for must not be erased
+	if best > 0 && !guests[0].hasCheckouts() { // a cart with a checkout may have a payment, so it must not be erased
 		guests[0].displaced = true
 		guests[0], guests[best] = guests[best], guests[0]
 	}
 }
 
-// recordProgress counts a command that has succeeded, if this shopper has created the cart.
+// recordProgress counts a successful command if this request created the cart.
 func (s *Shopper) recordProgress() {
 	if g, ok := s.cookies.guest(s.created); ok {
 		g.Progress++
@@ -74,7 +74,8 @@ func (s *Shopper) recordProgress() {
 	}
 }
 
-// awaitsMerge reports whether err is about a guest cart whose cookie [Shopper.Merge] still needs, because a merge may be half done.
+// awaitsMerge reports whether err means that a customer's guest cart is marked as merged. The merge may be incomplete, so
+// [Shopper.Merge] still needs the cart's cookie.
 func (s *Shopper) awaitsMerge(err error) bool {
 	return s.customer != "" && client.ProblemTypeOf(err) == client.ProblemCartMerged
 }
@@ -90,7 +91,7 @@ func (s *Shopper) readGuest(ctx context.Context, g guest) (*ownCart, error) {
 	return &ownCart{cart, api, g.id}, nil
 }
 
-// createGuest creates the cart of a guest who has none. origin is the key of the command that needs it.
+// createGuest creates a guest cart and sets its cookie. origin is the idempotency key of the command that triggered the creation.
 func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, error) {
 	if err := s.cookies.template.Valid(); err != nil { // net/http would drop the cookie or its attribute without an error
 		return nil, fmt.Errorf("shop: cannot give the guest a cart; correct Storefront.Cookie: %w", err)
@@ -106,12 +107,12 @@ func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, err
 	s.cookies.saveContext(created.ID, created.Context)
 	s.created = created.ID
 
-	cart := &client.Cart{ID: created.ID, Context: created.Context} // enough for the command, whose response has the whole cart
+	cart := &client.Cart{ID: created.ID, Context: created.Context} // the command needs only these fields, and returns the full cart
 	return &ownCart{cart, s.store.backEnd.ForGuest(created.Token), created.ID}, nil
 }
 
-// absorb moves the contents of a duplicate into own, which is the cart of first, and erases the duplicate. Its keys make it safe to
-// repeat, also concurrently.
+// absorb moves the contents of a duplicate cart into own, which is the cart of first, and erases the duplicate. It uses idempotency
+// keys, so it is safe to repeat and to run concurrently.
 func (s *Shopper) absorb(ctx context.Context, first guest, own *ownCart, duplicate guest) error {
 	from, err := s.readGuest(ctx, duplicate)
 	if s.awaitsMerge(err) {
@@ -143,7 +144,7 @@ func (s *Shopper) absorb(ctx context.Context, first guest, own *ownCart, duplica
 	return nil
 }
 
-// surplus returns the units of lines that others does not have.
+// surplus returns lines with the quantities in others subtracted. It omits lines that have no units left.
 func surplus(lines, others []client.LineItem) (rest []client.LineItem) {
 	for _, line := range lines {
 		if i := slices.IndexFunc(others, func(other client.LineItem) bool { return isSameProduct(line, other) }); i >= 0 {
@@ -161,8 +162,8 @@ func isSameProduct(a, b client.LineItem) bool {
 	return a.SKU == b.SKU && maps.Equal(a.Options, b.Options)
 }
 
-// copyCart adds the contents of a cart to own. It skips what a single cart would have rejected too, as when the two together exceed
-// the stock.
+// copyCart adds the contents of a cart to own. It skips changes that cartd rejects, for example if the combined quantity exceeds the
+// stock.
 func (s *Shopper) copyCart(ctx context.Context, own *ownCart, from *client.Cart, origin string) error {
 	if _, err := s.addAll(ctx, own, ItemsOf(from.LineItems), origin); err != nil {
 		return err

@@ -10,14 +10,15 @@ import (
 // logoutTimeout limits the merge before a logout, which must succeed while cartd is down.
 const logoutTimeout = 3 * time.Second
 
-// Merge moves the browser's guest cart into the customer's cart, and reports what came from it. It returns nil if there is nothing
-// to merge.
+// Merge moves the browser's guest cart into the customer's cart, and returns the merge report. It returns nil if there is nothing to
+// merge.
 //
-// [Shopper.LogOut] and the methods that read or change the cart merge too, so call Merge only for the report, with the first shopper
-// that has the customer's ID. The methods that take a checkout's ID do not merge.
+// [Shopper.LogOut] and the methods that read or change the cart also merge. Call Merge only if you need the report, and call it
+// first after the login. The methods that take a checkout's ID do not merge.
 //
-// Quantities add up, unless one cart has a product to buy and the other has it with the metadata "saved_for_later": "true". That line
-// stays in the order, with the larger quantity. The email and addresses of a guest who has paid, or may have, are left out.
+// The quantities of the two carts are added. The exception is a product that is to be bought in one cart and has the metadata
+// "saved_for_later": "true" in the other. That line stays in the order, with the larger quantity. The guest's email and addresses
+// are not merged if the guest's payment has succeeded, is being processed, or has an unknown status.
 func (s *Shopper) Merge(ctx context.Context) (*client.MergeReport, error) {
 	if s.customer == "" {
 		return nil, nil
@@ -27,7 +28,8 @@ func (s *Shopper) Merge(ctx context.Context) (*client.MergeReport, error) {
 	if len(guests) == 0 {
 		return nil, nil
 	}
-	// Loading counts a form that was submitted twice only once, and keeps a buyer's details from the customer, who may be someone else.
+	// loadGuest removes the duplicate cart of a form that was submitted twice. It also deletes a buyer's details, because the
+	// customer may be a different person.
 	if len(guests) > 1 || guests[0].hasCheckouts() {
 		if _, err := s.loadGuest(ctx); err != nil {
 			return nil, err
@@ -45,7 +47,7 @@ func (s *Shopper) Merge(ctx context.Context) (*client.MergeReport, error) {
 		}
 
 		if g.Sold {
-			s.cookies.retire(g) // the order stays the guest's, whose browser may still be on its way back from the provider
+			s.cookies.retire(g) // keep the token: the buyer needs it to read the order after returning from the provider
 		} else {
 			s.cookies.forget(g)
 		}
@@ -60,7 +62,7 @@ func (s *Shopper) mergeGuest(ctx context.Context, g guest) (*client.MergedCart, 
 		return nil, err
 	}
 
-	api := forReading(s.store.backEnd.ForCustomer(s.customer)) // any page may have to wait for it, and the next one repeats it
+	api := forReading(s.store.backEnd.ForCustomer(s.customer)) // fail quickly: the merge delays a page, and the next request retries it
 	merged, err := withContext(s.cookies.context(g.id), func(seen string) (*client.MergedCart, error) {
 		body := client.CartMerge{CartID: g.id, Token: g.Token}
 		if seen != "" {
@@ -75,11 +77,11 @@ func (s *Shopper) mergeGuest(ctx context.Context, g guest) (*client.MergedCart, 
 	return merged, s.keepInOrder(ctx, merged, before)
 }
 
-// LogOut makes the browser forget its carts and checkouts, so that its next user sees none of them. A customer's cart stays in cartd.
-// Call it with a shopper that still has the customer's ID.
+// LogOut deletes the cookies for the browser's carts and checkouts, so that its next user cannot see them. A customer's cart stays
+// in cartd. Call LogOut on a Shopper that still has the customer's ID.
 //
-// LogOut first merges a guest cart that the browser still has. If cartd is down, it gives up within three seconds, and encrypts that
-// cart's cookie instead. The lines then return when this customer next logs in on this browser.
+// LogOut first merges any remaining guest cart. If cartd is down, LogOut stops trying within three seconds, and encrypts that cart's
+// cookie instead. The cart is then merged when this customer next logs in on this browser.
 func (s *Shopper) LogOut(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, logoutTimeout)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 const (
 	// creationTimeout is how long cartd waits for the payment endpoint to create a payment.
 	creationTimeout = 10 * time.Second
-	// creationPoll is the pause between two questions about a payment that another request is creating.
+	// creationPoll is the polling interval for a payment that another request is creating.
 	creationPoll = 250 * time.Millisecond
 )
 
@@ -49,7 +49,7 @@ func awaitPage(ctx context.Context, api *client.BackEnd, result *client.PaymentR
 		}
 		later, err := api.SettleCheckout(ctx, result.Checkout.ID)
 		if err != nil {
-			return result // the shop's page for a payment in progress asks again
+			return result // the shop's page for a processing payment continues to poll
 		}
 		result = later
 	}
@@ -65,8 +65,8 @@ func awaitsCreation(result *client.PaymentResult) bool {
 // Settle looks up a checkout's payment, and completes the checkout if it is paid. Call it on the page to which the provider sends
 // the shopper back. It never charges the shopper, and is safe to repeat. The result's status says what to show:
 //
-//   - completed: the order in the result's Checkout. If the shopper has paid for the cart through another checkout, as in a second
-//     tab, it is that one. Ship it only after [Webhooks.CheckoutCompleted].
+//   - completed: the order in the result's Checkout. If the shopper paid through another checkout of the cart, for example in a
+//     second tab, the result has that checkout. Ship the order only after [Webhooks.CheckoutCompleted].
 //   - action-required: a link to the result's URL, where the shopper can still pay.
 //   - processing: a page that reloads in a few seconds.
 //   - unpaid or closed: the result's message, if any, and a link to the cart. But if the checkout has SoldBy, the cart was bought in an
@@ -79,7 +79,8 @@ func (s *Shopper) Settle(ctx context.Context, checkoutID string) (*client.Paymen
 	return s.followSale(ctx, result)
 }
 
-// followSale replaces the result of a checkout that another sale has closed with that sale, if it is the shopper's.
+// followSale handles a checkout that was closed because another checkout of the cart was completed. It returns the result of the
+// completed checkout instead, if the shopper has access to it.
 func (s *Shopper) followSale(ctx context.Context, result *client.PaymentResult) (*client.PaymentResult, error) {
 	if result.Status != client.PaymentResultStatusClosed || result.Checkout.SoldBy == nil {
 		return result, nil

@@ -14,7 +14,7 @@ import (
 	"cartd/cart/checkout/payment"
 )
 
-// A hostedBank is the payment endpoint of a provider with a page of its own.
+// A hostedBank is the payment endpoint of a provider with a hosted payment page.
 type hostedBank struct {
 	initial payment.State // of a new payment
 	delay   time.Duration // of a creation
@@ -40,7 +40,7 @@ func (b *hostedBank) Call(_ context.Context, call payment.Call) (payment.Reply, 
 	return payment.Reply{State: b.states[reference], Reference: reference, URL: verifyURL}, nil
 }
 
-// decide moves all payments to a state, without telling cartd.
+// decide sets the state of all payments, without notifying cartd.
 func (b *hostedBank) decide(state payment.State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

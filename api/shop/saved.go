@@ -12,10 +12,10 @@ const savedForLater = "saved_for_later"
 
 func isSaved(line client.LineItem) bool { return line.Metadata[savedForLater] == "true" }
 
-// linesBeforeMerge returns the lines of the customer's cart and of a guest's. It returns none if cartd rejects either read, as after
-// the merge has begun. Only the merge itself decides whether the guest's cart is gone.
+// linesBeforeMerge returns the lines of the customer's cart and of the guest cart. It returns no lines if cartd rejects either read,
+// for example after the merge has begun. Only the merge request determines whether the guest cart still exists.
 func (s *Shopper) linesBeforeMerge(ctx context.Context, g guest) ([]client.LineItem, error) {
-	// The guest's cart is read last. If it is still unmerged, no concurrent request had added it to the customer's.
+	// The guest cart is read last. If it is still unmerged, the customer's cart cannot have contained its lines when it was read.
 	own, err := s.readCustomer(ctx)
 	if Rejection(err) != nil {
 		return nil, nil
@@ -33,8 +33,9 @@ func (s *Shopper) linesBeforeMerge(ctx context.Context, g guest) ([]client.LineI
 	return slices.Concat(own.LineItems, from.LineItems), nil
 }
 
-// keepInOrder moves back the saved lines that either cart was about to buy. One mark covers a whole line, and a merge adds up the
-// quantities. On its own, it would therefore buy the saved units too, or save those that the shopper is buying.
+// keepInOrder clears the saved-for-later mark of lines that were to be bought in either cart, and corrects their quantities. The
+// mark applies to a whole line, and a merge adds the quantities. Without this step, the order would include saved units, or omit
+// units that the shopper is buying.
 func (s *Shopper) keepInOrder(ctx context.Context, merged *client.MergedCart, before []client.LineItem) error {
 	api := forReading(s.store.backEnd.ForCustomer(s.customer))
 	for _, line := range merged.LineItems {
@@ -55,7 +56,8 @@ func (s *Shopper) keepInOrder(ctx context.Context, merged *client.MergedCart, be
 	return nil
 }
 
-// quantityToBuy returns the larger quantity that a merged line had before, and reports whether it mixes saved units with others.
+// quantityToBuy returns the larger of a merged line's previous quantities, and reports whether the line combines saved and unsaved
+// units.
 func quantityToBuy(merged client.LineItem, before []client.LineItem) (quantity int, isMixed bool) {
 	wasSaved := isSaved(merged) // the mark can also come from a line that was saved and then removed
 	wasWanted := false

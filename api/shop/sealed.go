@@ -10,9 +10,11 @@ import (
 )
 
 const (
-	// sealedPrefix starts the value of a guest cart's cookie that is encrypted for one customer. Such a value is no valid [guest].
+	// sealedPrefix starts the value of a guest cart's cookie that is encrypted for one customer. Such a value does not decode as a
+	// [guest].
 	sealedPrefix = "sealed."
-	// maxSealed keeps the cookies of a shared computer within the limits of proxies. The oldest are dropped.
+	// maxSealed limits the number of sealed cookies, so that a shared computer stays within the header limits of proxies. The oldest
+	// are dropped.
 	maxSealed = 6
 )
 
@@ -46,7 +48,8 @@ func (s *Shopper) unsealGuests() {
 	}
 }
 
-// forgetUnsealed deletes all cookies but the sealed ones and their contexts, which a node that is behind needs to wait for the cart.
+// forgetUnsealed deletes all cookies except the sealed cookies and their contexts. A lagging node needs the context to wait for the
+// cart.
 func (s *Shopper) forgetUnsealed() {
 	kept := s.cookies.sealed()
 	kept = kept[max(0, len(kept)-maxSealed):]

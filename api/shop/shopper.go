@@ -11,11 +11,11 @@ import (
 // readPatience limits the retries of a read, so that a page does not wait long while cartd is down.
 const readPatience = 2 * time.Second
 
-// A Shopper reads and changes the cart of one request's sender. It has only that guest's or customer's rights, so it is safe to pass
-// it IDs from a form or a URL.
+// A Shopper reads and changes the cart of the guest or customer who sent one request. It has only that user's rights, so it is safe
+// to pass it IDs from a form or a URL.
 //
-// A guest gets a cart and a cookie with the first change, and another cart once that one has expired or has been bought. After a
-// login, the first method that reads or changes the cart merges the guest's cart into the customer's; see [Shopper.Merge].
+// A guest's first change creates a cart and sets a cookie. If that cart expires or is bought, the next change creates a new cart.
+// After a login, the first method that reads or changes the cart merges the guest's cart into the customer's; see [Shopper.Merge].
 //
 // Any method can set cookies, so call it before you write the response. Like its [http.ResponseWriter], a Shopper is not safe for
 // concurrent use. Pass errors to [Rejection] to learn whether they are meant for the shopper.
@@ -25,20 +25,20 @@ type Shopper struct {
 	customer string
 	cookies  cookies
 
-	shown    formState // the cart or quote that the caller has last received
+	shown    formState // the cart or quote last returned to the caller
 	commands int       // the number of keys that nextKey has returned
 	created  string    // the ID of the guest cart that this shopper has created, if any
 }
 
-// An ownCart is the shopper's cart, with the means to change it.
+// An ownCart is the shopper's cart and a client that may change it.
 type ownCart struct {
 	*client.Cart
 	api       *client.BackEnd // has the shopper's rights
 	contextID string          // the cart's ID, or customerCart
 }
 
-// Cart returns the shopper's cart, at the prices that it last had. It never creates one: a guest who has none gets an empty cart
-// without an ID.
+// Cart returns the shopper's cart with its stored prices; [Shopper.Quote] updates them. Cart never creates a cart. If a guest has no
+// cart, the result is an empty cart without an ID.
 func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
 	own, err := s.load(ctx)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
 	if own == nil {
 		return &client.Cart{State: client.CartStateActive, Currency: s.store.currency, Subtotal: s.zero()}, nil
 	}
-	if s.shown.Opening == nil { // a page with a quote may also read the cart, as for a badge
+	if s.shown.Opening == nil { // keep the quote if the page also reads the cart, for example for a badge
 		s.show(own.Cart)
 	}
 	return own.Cart, nil

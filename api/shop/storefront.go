@@ -52,7 +52,7 @@ func (f *Storefront) Shopper(w http.ResponseWriter, r *http.Request, customerID 
 	return &Shopper{store: f, request: r, customer: customerID, cookies: newCookies(w, r, f.Cookie, f.currency)}
 }
 
-// Rejection returns the problem in err if cartd rejected what the shopper asked for, such as a product that is sold out. Show its
+// Rejection returns the problem in err if cartd rejected the shopper's request, for example because a product is sold out. Show its
 // Detail, or your own text for its Type, above the current cart.
 //
 // For any other error, Rejection returns nil. Then cartd is unavailable or the shop is misconfigured, so log the error and ask the
@@ -69,7 +69,7 @@ func Rejection(err error) *client.Problem {
 	return p
 }
 
-// reject returns a rejection that the storefront makes itself.
+// reject returns an error for a request that the storefront rejects without calling cartd.
 func reject(problemType string, status int, detail string) *client.Problem {
 	return &client.Problem{Type: problemType, Status: status, Title: http.StatusText(status), Detail: detail}
 }
