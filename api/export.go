@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"cartd/cart/checkout"
 	"cartd/cart/privacy"
@@ -44,24 +45,26 @@ func (s *Server) customerData(ctx context.Context, customer string) (data export
 		return data, err
 	}
 
-	var carts []store.Listed
 	if s.checkouts != nil {
-		carts, data.checkouts, data.uncertain, err = s.checkouts.ExportCustomer(ctx, customer)
-	} else {
-		carts, err = s.service.CartsOf(ctx, customer)
-		carts = privacy.WithoutUsedAgain(customer, carts)
+		found, err := s.checkouts.ExportCustomer(ctx, customer)
+		data = export{carts: found.Carts, checkouts: found.Checkouts, uncertain: found.Uncertain}
+		data.eachCart = func(ctx context.Context, visit func(store.Listed) error) error {
+			return s.checkouts.EachCart(ctx, found, visit)
+		}
+		return data, err
 	}
 
-	for _, c := range carts {
-		data.carts = append(data.carts, c.ID)
-	}
-	data.eachCart = func(_ context.Context, visit func(store.Listed) error) error {
-		for _, c := range carts {
-			if err := visit(c); err != nil {
-				return err
+	outlines, err := s.service.CartsOf(ctx, customer)
+	usedAgain := privacy.UsedAgainAmong(customer, outlines)
+	ids := store.IDsOf(slices.DeleteFunc(outlines, usedAgain))
+	data.carts = ids
+	data.eachCart = func(ctx context.Context, visit func(store.Listed) error) error {
+		return s.service.LoadCarts(ctx, ids, func(c store.Listed) error {
+			if usedAgain(c) { // since its outline was read
+				return nil
 			}
-		}
-		return nil
+			return visit(c)
+		})
 	}
 	return data, err
 }

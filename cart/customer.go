@@ -26,10 +26,16 @@ func (s *Service) SeenCart(customer, currency string, current rules.ID, seen str
 	return s.customers.SeenCartID(customer, currency, current, seen)
 }
 
-// CartsOf returns a customer's carts in all currencies, followed by the guest carts that were merged into them. The
-// states are as stored, so they include expired lines.
+// CartsOf returns a customer's carts in all currencies, followed by the guest carts that were merged into them. They need not
+// fit in memory together, so each state is only a [rules.Outline]. [Service.LoadCarts] provides the contents.
 func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed, error) {
-	return s.customers.Carts(ctx, customer)
+	return s.customers.Outlines(ctx, customer)
+}
+
+// LoadCarts calls visit for those of the carts that still exist, in order, and holds a few at a time. The states are as
+// stored, so they include expired lines. It does not check access.
+func (s *Service) LoadCarts(ctx context.Context, ids []rules.ID, visit func(store.Listed) error) error {
+	return s.customers.Load(ctx, ids, visit)
 }
 
 // MergeRequest asks to merge a guest cart into a customer's cart of the same currency.

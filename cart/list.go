@@ -117,8 +117,7 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	switch {
 	case f.Customer != "":
-		carts, err := s.CartsOf(ctx, f.Customer)
-		return f.first(slices.DeleteFunc(carts, f.rejects)), err
+		return s.findOfCustomer(ctx, f)
 	case f.Local || !s.env.Mode.Clustered():
 		return f.read(ctx, s.env.Store)
 	}
@@ -135,6 +134,22 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	return f.read(ctx, s.env.Store)
 }
 
+// findOfCustomer is like find, for a search with a customer.
+func (s *Service) findOfCustomer(ctx context.Context, f *filter) (carts []store.Listed, _ error) {
+	outlines, err := s.CartsOf(ctx, f.Customer)
+	if err != nil {
+		return nil, err
+	}
+
+	err = s.LoadCarts(ctx, store.IDsOf(slices.DeleteFunc(outlines, f.isOnEarlierPage)), func(c store.Listed) error {
+		if !f.rejects(c) {
+			carts = f.first(append(carts, c))
+		}
+		return nil
+	})
+	return carts, err
+}
+
 // filter is a Search with a fixed current time and a decoded cursor.
 type filter struct {
 	Search
@@ -149,9 +164,12 @@ func (f *filter) rejects(c store.Listed) bool {
 	otherStage := f.Stage != "" && f.Stage != stageOf(c.State, f.now)
 	tooOld := !updated.After(f.UpdatedAfter)
 	tooNew := !f.UpdatedBefore.IsZero() && !updated.Before(f.UpdatedBefore)
-	onEarlierPage := f.after != nil && c.Position().Compare(*f.after) <= 0
 	otherEmail := f.Email != "" && !f.emails.Has(privacy.EmailOf(c.State))
-	return partial || f.now.Purged(c.State) || otherStage || otherEmail || tooOld || tooNew || onEarlierPage
+	return partial || f.now.Purged(c.State) || otherStage || otherEmail || tooOld || tooNew || f.isOnEarlierPage(c)
+}
+
+func (f *filter) isOnEarlierPage(c store.Listed) bool {
+	return f.after != nil && c.Position().Compare(*f.after) <= 0
 }
 
 // first sorts carts, and returns at most one more than fit on the page.

@@ -28,6 +28,7 @@ type CartContents interface {
 	Inspect(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
 	List(ctx context.Context, q cart.Search) (cart.Page, error)
 	CartsOf(ctx context.Context, customer string) ([]store.Listed, error)
+	LoadCarts(ctx context.Context, ids []rules.ID, visit func(store.Listed) error) error
 	CustomerCart(ctx context.Context, customer, currency string) (rules.ID, error)
 	ClearSale(ctx context.Context, id rules.ID, sold rules.Claim) (done bool, err error)
 }

@@ -9,26 +9,54 @@ import (
 	"cartd/cart/store"
 )
 
-// ExportCustomer returns the carts and the checkouts of a customer, including those of the guest carts and customer ids that
-// were merged into the customer's. The checkouts are sorted oldest first. uncertain has the ids of the data that it leaves out
-// because it may be another person's.
-func (s *Service) ExportCustomer(ctx context.Context, customer string) (_ []store.Listed, _ []Ref, uncertain privacy.IDs, _ error) {
-	p, err := s.loadPerson(ctx, customer)
-	if err != nil {
-		return nil, nil, privacy.IDs{}, err
-	}
-	carts, checkouts := s.export(p)
-	return carts, checkouts, p.idsOf(privacy.Uncertain), nil
+// CustomerData is the stored data of a customer, including that of the guest carts and customer ids that were merged into the
+// customer's.
+type CustomerData struct {
+	Carts     []rules.ID  // see [Service.EachCart]
+	Checkouts []Ref       // oldest first
+	Uncertain privacy.IDs // left out, because it may be another person's
+
+	history *privacy.CustomerHistory
 }
 
-func (s *Service) export(p *person) (carts []store.Listed, _ []Ref) {
+// ExportCustomer finds the data of a customer.
+func (s *Service) ExportCustomer(ctx context.Context, customer string) (CustomerData, error) {
+	p, err := s.loadPerson(ctx, customer)
+	if err != nil {
+		return CustomerData{}, err
+	}
+	carts, checkouts := s.export(p)
+	return CustomerData{Carts: carts, Checkouts: checkouts, Uncertain: p.idsOf(privacy.Uncertain), history: p.CustomerHistory}, nil
+}
+
+var errPassedOnMeanwhile = &rules.Error{Reason: Unavailable, Detail: "a cart was merged or used again during the request; retry"}
+
+// loadOwn calls visit with the whole state of carts whose outlines h has found to be the person's. It fails if a write since
+// then may be another person's.
+func (s *Service) loadOwn(ctx context.Context, h *privacy.CustomerHistory, ids []rules.ID, visit func(store.Listed) error) error {
+	return s.carts.LoadCarts(ctx, ids, func(c store.Listed) error {
+		if !h.StillOwn(c) {
+			return errPassedOnMeanwhile
+		}
+		return visit(c)
+	})
+}
+
+// EachCart calls visit for the customer's carts, without the contents that may be another person's.
+func (s *Service) EachCart(ctx context.Context, d CustomerData, visit func(store.Listed) error) error {
+	return s.loadOwn(ctx, d.history, d.Carts, func(c store.Listed) error {
+		return visit(store.Listed{ID: c.ID, State: d.history.Visible(c.State)})
+	})
+}
+
+func (s *Service) export(p *person) (carts []rules.ID, _ []Ref) {
 	var separate []rules.ID
 	if s.separateGuestOrders {
 		separate = p.guestsWithSales()
 	}
 	for _, c := range p.cartsOf(privacy.Own) {
 		if rules.KindOf(c.State) == rules.CustomerCart || !slices.Contains(separate, c.ID) {
-			carts = append(carts, store.Listed{ID: c.ID, State: p.Visible(c.State)})
+			carts = append(carts, c.ID)
 		}
 	}
 	isSeparate := func(r Ref) bool { return r.Customer == "" && slices.Contains(separate, r.Cart) }
@@ -151,7 +179,10 @@ func (s *Service) eraseShare(ctx context.Context, p *person, a *privacy.Account,
 		case isCustomerCart && p.Erasable(c.ID): // it is erased with the cart that it was merged into
 		case isCustomerCart:
 			// Reopening keeps it from being erased with that cart, which would erase the other person's checkouts too.
-			reached, err = s.carts.ClearPersonal(ctx, store.Listed{ID: c.ID, State: privacy.Contents(c.State)}, want)
+			err = s.loadOwn(ctx, p.CustomerHistory, []rules.ID{c.ID}, func(whole store.Listed) (err error) {
+				reached, err = s.carts.ClearPersonal(ctx, store.Listed{ID: c.ID, State: privacy.Contents(whole.State)}, want)
+				return err
+			})
 		case p.Erasable(c.ID):
 			err = s.carts.EraseGuest(ctx, c.ID, want)
 		}

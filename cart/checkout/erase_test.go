@@ -26,8 +26,8 @@ func (r *region) eraseAda() (privacy.Erasure, error) {
 
 // export returns the checkouts in a customer's export.
 func (r *region) export(customer string) (checkouts []*checkout.Checkout) {
-	_, refs, _, err := r.ExportCustomer(r.ctx, customer)
-	err = r.Load(r.ctx, must(refs, err), func(c *checkout.Checkout) error {
+	data, err := r.ExportCustomer(r.ctx, customer)
+	err = r.Load(r.ctx, must(data, err).Checkouts, func(c *checkout.Checkout) error {
 		checkouts = append(checkouts, c)
 		return nil
 	})

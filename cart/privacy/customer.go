@@ -14,7 +14,7 @@ import (
 // Account holds the facts about one customer id.
 type Account struct {
 	Customer  string
-	Carts     []store.Listed // its own carts, and the stored carts that were merged into them
+	Carts     []store.Listed // its own carts, and the stored carts that were merged into them; outlines suffice
 	Merges    []Merge        // from and into the id, as the ledger has them
 	Checkouts []Checkout     // of the id, and of the carts that were merged into its carts
 }
@@ -288,6 +288,13 @@ func (h *CustomerHistory) OwnerOfCart(c store.Listed) Owner {
 	return Other
 }
 
+// StillOwn reports whether a cart that was the subject's when it was added is still so in the later state c. A closed cart that
+// has been reopened since is not, because its id may have passed to another person.
+func (h *CustomerHistory) StillOwn(c store.Listed) bool {
+	reopened := h.inUse(c.State) && !h.inUse(h.stored[c.ID].State)
+	return !reopened && h.OwnerOfCart(c) == Own
+}
+
 // Visible returns one of the subject's carts as the export shows it. The removed lines of a reused id may be anyone's.
 func (h *CustomerHistory) Visible(s *rules.State) *rules.State {
 	if customer, _ := rules.CustomerOf(s); !h.reused[customer] {
@@ -336,11 +343,11 @@ func UsedAgain(s *rules.State, into store.Listed) bool {
 	return !rules.Holds(into.State, s) // otherwise the merge only failed to close it
 }
 
-// WithoutUsedAgain returns a customer's carts, and those that were merged into them unless they are [UsedAgain]. It is the
-// whole rule for a shop without a ledger.
-func WithoutUsedAgain(customer string, carts []store.Listed) []store.Listed {
+// UsedAgainAmong returns a function that reports whether a cart is [UsedAgain] after its merge into one of a customer's carts.
+// It is the whole rule for a shop without a ledger.
+func UsedAgainAmong(customer string, carts []store.Listed) func(store.Listed) bool {
 	own := (&Account{Customer: customer, Carts: carts}).ownCarts()
-	return filter(carts, func(c store.Listed) bool {
-		return slices.ContainsFunc(own, func(into store.Listed) bool { return into.ID == c.ID || !UsedAgain(c.State, into) })
-	})
+	return func(c store.Listed) bool {
+		return !slices.ContainsFunc(own, func(into store.Listed) bool { return into.ID == c.ID || !UsedAgain(c.State, into) })
+	}
 }

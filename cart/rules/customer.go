@@ -162,3 +162,15 @@ func (by Editor) Swept(s *State) *State {
 	}
 	return s
 }
+
+// Outline returns s without its contents: the lines, discount codes, operation ids and client registers. An outline is small,
+// and still shows whose cart it is and how it was merged. It must not be stored, and [Moment.Purged] does not apply to it.
+func Outline(s *State) *State {
+	outline := &State{VV: s.VV, Lifetime: s.Lifetime, Erased: s.Erased}
+	for _, r := range s.Registers {
+		if !isClientRegister(r) {
+			outline.Registers = append(outline.Registers, r)
+		}
+	}
+	return outline
+}

@@ -75,3 +75,11 @@ func (c Listed) Size() int {
 	items := w.Entries + w.Registers + len(s.Registers) + len(s.Operations)
 	return perCart + perLine*len(s.Lines) + perItem*items + w.Text + s.Registers.Text()
 }
+
+// IDsOf returns the ids of carts.
+func IDsOf(carts []Listed) (ids []rules.ID) {
+	for _, c := range carts {
+		ids = append(ids, c.ID)
+	}
+	return ids
+}

@@ -45,7 +45,7 @@ func (m *Manager) Tombstones(ctx context.Context, customer string) (erased []rul
 	}
 	for generation := range rules.MaxErasures + 1 {
 		ids := append(cartIDs(key, customer, generation), key.MarkerID(customer, generation))
-		states, err := m.peekAll(ctx, customer, ids)
+		states, err := m.peekAll(ctx, customer, ids, rules.Outline)
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (m *Manager) mayHaveReturned(
 		return true, nil
 	}
 	candidates = append(candidates, key.MarkerID(customer, next))
-	states, err := m.peekAll(ctx, customer, candidates)
+	states, err := m.peekAll(ctx, customer, candidates, rules.Outline)
 	found := slices.ContainsFunc(states, func(s *crdt.State) bool { return s != nil })
 	decided := found || err != nil
 	if decided || used == nil {
@@ -117,7 +117,7 @@ func (m *Manager) eraseGeneration(
 	// Once the marker exists, any node may erase a cart as a stray. Its guest carts must still become as durable as wanted.
 	before := make(map[rules.ID]*crdt.State)
 	if want != store.Default {
-		states, err := m.peekAll(ctx, customer, ids)
+		states, err := m.peekAll(ctx, customer, ids, rules.Outline)
 		if err != nil {
 			return nil, err
 		}
@@ -170,8 +170,9 @@ func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durabil
 	if state == nil {
 		return erasure{}, cmp.Or[error](err, errNotVisible)
 	}
-	into := store.Listed{ID: id, State: state}
-	if state.Erased && earlier != nil {
+	into := store.Listed{ID: id, State: rules.Outline(state)}
+	repeated := state.Erased
+	if repeated && earlier != nil {
 		into.State = earlier
 	}
 	guests := rules.Guests(into.State, time.Time{})
@@ -183,7 +184,7 @@ func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durabil
 		return erasure{}, err
 	}
 	reached, err = m.o.Carts.Erase(ctx, id, want)
-	return erasure{reached, state.Erased}, err
+	return erasure{reached, repeated}, err
 }
 
 // eraseGuest erases a cart that was merged into another, unless it is a customer's cart that has been used again since.

@@ -45,8 +45,8 @@ func (m *Manager) locate(ctx context.Context, customer, currency string) (Locati
 }
 
 // currentCarts returns the first generation of a customer's cart that is not erased, for each currency in which that
-// cart exists.
-func (m *Manager) currentCarts(ctx context.Context, key *rules.CustomerKey, customer string) (carts []store.Listed, _ error) {
+// cart exists. It keeps only what reduce returns for each.
+func (m *Manager) currentCarts(ctx context.Context, key *rules.CustomerKey, customer string, reduce reducer) (carts []store.Listed, _ error) {
 	currencies := rules.Currencies()
 	for generation := 0; len(currencies) > 0; generation++ {
 		if generation > rules.MaxErasures {
@@ -56,7 +56,7 @@ func (m *Manager) currentCarts(ctx context.Context, key *rules.CustomerKey, cust
 		for _, currency := range currencies {
 			ids = append(ids, key.CartID(customer, currency, generation))
 		}
-		states, err := m.peekAll(ctx, customer, append(ids, key.MarkerID(customer, generation)))
+		states, err := m.peekAll(ctx, customer, append(ids, key.MarkerID(customer, generation)), reduce)
 		if err != nil {
 			return nil, err
 		}
@@ -75,9 +75,21 @@ func (m *Manager) currentCarts(ctx context.Context, key *rules.CustomerKey, cust
 	return carts, nil
 }
 
-func (m *Manager) peekAll(ctx context.Context, customer string, ids []rules.ID) ([]*crdt.State, error) {
-	return sched.Map(m.scheduler(), sched.FanOut, ids, func(id rules.ID) (*crdt.State, error) { return m.o.Carts.Peek(ctx, customer, id) })
+// reducer returns the part of a state that a caller needs. A customer's carts need not fit in memory together.
+type reducer = func(*crdt.State) *crdt.State
+
+// peekAll returns the reduced state of each cart, or nil for a cart that does not exist.
+func (m *Manager) peekAll(ctx context.Context, customer string, ids []rules.ID, reduce reducer) ([]*crdt.State, error) {
+	return sched.Map(m.scheduler(), sched.FanOut, ids, func(id rules.ID) (*crdt.State, error) {
+		state, err := m.o.Carts.Peek(ctx, customer, id)
+		if state == nil {
+			return nil, err
+		}
+		return reduce(state), err
+	})
 }
+
+func whole(s *crdt.State) *crdt.State { return s }
 
 // FirstCartID is like CartID, but does no I/O. Its result is outdated if the customer has ever been erased.
 func (m *Manager) FirstCartID(customer, currency string) (rules.ID, error) {
@@ -149,33 +161,64 @@ func (m *Manager) CurrencyOfNew(ctx context.Context, customer string, id rules.I
 	return currency, nil
 }
 
-// Carts returns a customer's current carts in all currencies, followed by the guest carts that were merged into them.
-func (m *Manager) Carts(ctx context.Context, customer string) ([]store.Listed, error) {
+// Outlines returns the [rules.Outline] of a customer's current carts in all currencies, followed by those of the guest carts
+// that were merged into them.
+func (m *Manager) Outlines(ctx context.Context, customer string) ([]store.Listed, error) {
 	key, err := m.KeyFor(customer)
 	if err != nil {
 		return nil, err
 	}
-	carts, err := m.currentCarts(ctx, key, customer)
+	carts, err := m.currentCarts(ctx, key, customer, m.outline)
 	if err != nil {
 		return nil, err
 	}
-	carts = m.existing(carts)
+
 	var ids []rules.ID
 	for _, c := range carts {
 		ids = append(ids, rules.Guests(c.State, time.Time{})...)
 	}
-	guests, err := sched.Map(m.scheduler(), sched.FanOut, ids, func(id rules.ID) (store.Listed, error) {
-		state, err := m.o.Carts.Peek(ctx, "", id)
-		return store.Listed{ID: id, State: state}, err
-	})
+	guests, err := m.peekAll(ctx, "", ids, m.outline)
 	if err != nil {
 		return nil, err
 	}
-	return append(carts, m.existing(guests)...), nil
+	for i, id := range ids {
+		carts = append(carts, store.Listed{ID: id, State: guests[i]})
+	}
+
+	return slices.DeleteFunc(carts, func(c store.Listed) bool { return c.State == nil || c.State.Erased || c.State == purged }), nil
 }
 
-// existing removes the carts that are missing, erased or due to be purged.
-func (m *Manager) existing(carts []store.Listed) []store.Listed {
-	now := m.o.Clock.Moment()
-	return slices.DeleteFunc(carts, func(c store.Listed) bool { return c.State == nil || c.State.Erased || now.Purged(c.State) })
+// purged replaces the outline of a cart that is due to be purged, because only the whole state shows that.
+var purged = new(crdt.State)
+
+func (m *Manager) outline(s *crdt.State) *crdt.State {
+	if !s.Erased && m.o.Clock.Moment().Purged(s) {
+		return purged
+	}
+	return rules.Outline(s)
+}
+
+// cartsPerLoad is how many whole carts [Manager.Load] holds at a time.
+const cartsPerLoad = 8
+
+// Load calls visit with the whole state of each cart, in order. It skips the carts that are missing, erased or due to be purged.
+func (m *Manager) Load(ctx context.Context, ids []rules.ID, visit func(store.Listed) error) error {
+	for some := range slices.Chunk(ids, cartsPerLoad) {
+		limited, cancel := m.scheduler().WithTimeout(ctx, m.o.Timeout)
+		states, err := m.peekAll(limited, "", some, whole)
+		cancel()
+		if err != nil {
+			return err
+		}
+
+		for i, state := range states {
+			if state == nil || state.Erased || m.o.Clock.Moment().Purged(state) {
+				continue
+			}
+			if err := visit(store.Listed{ID: some[i], State: state}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -62,7 +62,7 @@ type Options struct {
 	Clock        *clock.Clock
 	Tasks        *sched.Group
 	Logger       *slog.Logger
-	// Timeout limits the repair of one merged cart.
+	// Timeout limits the repair of one merged cart, and each step of [Manager.Load].
 	Timeout time.Duration
 	// KnowsCluster reports whether this node has heard from the other nodes and regions, and all of them can replicate with
 	// it. Until then, a customer's carts and erasures may be in a place that it does not know.

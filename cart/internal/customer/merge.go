@@ -150,7 +150,7 @@ func (m *Manager) MergeSources(ctx context.Context, from, into string) (sources 
 			Detail:  "a customer's carts cannot be merged into themselves",
 		}
 	}
-	carts, err := m.currentCarts(ctx, key, from)
+	carts, err := m.currentCarts(ctx, key, from, whole)
 	now := m.o.Clock.Moment()
 	for _, c := range carts {
 		if !now.Dormant(c.State) {
