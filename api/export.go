@@ -28,7 +28,7 @@ func (s *Server) exportCustomer(w http.ResponseWriter, r *http.Request, customer
 		return
 	}
 	reportLaterIDs(w, later)
-	s.writeExport(w, r, appendString([]byte(`{"customer_id":`), customer), data, nil)
+	s.writeExport(w, r, appendString([]byte(`{"customer_id":`), customer), data)
 }
 
 // export holds what the exports of customers and guests share.
@@ -38,6 +38,8 @@ type export struct {
 	checkouts   []checkout.Ref
 	uncertain   privacy.IDs
 	undelivered []rules.ID // of checkouts
+
+	appendRest func(context.Context, *longResponse) error // appends further members; may be nil
 }
 
 func (s *Server) customerData(ctx context.Context, customer string) (data export, err error) {
@@ -83,15 +85,15 @@ func (s *Server) findUndelivered(ctx context.Context, data *export) (err error) 
 	return err
 }
 
-// writeExport sends a JSON object that consists of head, the members for data, and tail.
-func (s *Server) writeExport(w http.ResponseWriter, r *http.Request, head []byte, data export, tail []byte) {
+// writeExport sends a JSON object that consists of head and the members for data.
+func (s *Server) writeExport(w http.ResponseWriter, r *http.Request, head []byte, data export) {
 	noteAffected(w, data.carts, data.checkouts)
 	out := &longResponse{w: w, body: head}
 	// A long export takes as long as its client needs. Each read and each write has its own timeout.
 	err := s.appendExported(context.WithoutCancel(r.Context()), out, data)
 	switch {
 	case err == nil:
-		out.body = append(append(out.body, tail...), '}')
+		out.body = append(out.body, '}')
 		out.finish(r)
 	case out.started:
 		s.logFailure(w, r, err)
@@ -133,7 +135,10 @@ func (s *Server) appendExported(ctx context.Context, out *longResponse, data exp
 	b = appendAnyIDs(b, `,"uncertain_checkout_ids":`, data.uncertain.Checkouts)
 	b = appendAnyIDs(b, `,"uncertain_cart_ids":`, data.uncertain.Carts)
 	out.body = appendAnyIDs(b, `,"undelivered_checkout_ids":`, data.undelivered)
-	return nil
+	if data.appendRest == nil {
+		return nil
+	}
+	return data.appendRest(ctx, out)
 }
 
 // appendAnyIDs appends a field with a list of ids, unless the list is empty.

@@ -71,16 +71,25 @@ func (s *Server) exportGuest(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reportUnsearched(w, unsearched)
-	tail := appendAnyIDs(nil, `,"same_address_checkout_ids":`, checkout.IDsOf(found.SameAddress))
-	tail = appendList(append(tail, `,"events":`...), found.Reminders, appendReminder)
-	s.writeExport(w, r, appendString([]byte(`{"email":`), email), data, tail)
+	data.appendRest = func(ctx context.Context, out *longResponse) error {
+		out.body = appendAnyIDs(out.body, `,"same_address_checkout_ids":`, checkout.IDsOf(found.SameAddress))
+		return s.appendReminders(ctx, out, found)
+	}
+	s.writeExport(w, r, appendString([]byte(`{"email":`), email), data)
 }
 
-func appendReminder(b []byte, r privacy.Reminder) []byte {
-	b = appendString(append(b, `{"id":`...), r.ID)
-	b = appendID(append(b, `,"type":"cart.abandoned","cart_id":`...), r.Cart)
-	b = append(append(b, `,"data":`...), r.Data...)
-	return append(b, '}')
+func (s *Server) appendReminders(ctx context.Context, out *longResponse, found guest.Data) error {
+	out.beginList(`,"events":[`)
+	err := s.guests().EachReminder(ctx, found, func(r guest.Reminder, cartJSON []byte) error {
+		return appendItem(out, r, func(b []byte, r guest.Reminder) []byte {
+			b = appendString(append(b, `{"id":`...), r.ID)
+			b = appendID(append(b, `,"type":"cart.abandoned","cart_id":`...), r.Cart)
+			b = append(append(b, `,"data":`...), cartJSON...)
+			return append(b, '}')
+		})
+	})
+	out.body = append(out.body, ']')
+	return err
 }
 
 // eraseGuest permanently erases the data that exportGuest returns, its copies in carts that are now another guest's, and

@@ -75,12 +75,26 @@ func (l ledger) Merges(ctx context.Context, customer string) ([]privacy.Merge, e
 func (l ledger) Reminders(ctx context.Context, email string) ([]privacy.Reminder, error) {
 	return transact(ctx, l, "Reminders", func() (found []privacy.Reminder, _ error) {
 		for _, c := range l.reminders {
-			var body struct{ Email string }
+			var body struct {
+				Email     string
+				UpdatedAt time.Time `json:"updated_at"`
+			}
 			if json.Unmarshal(c.Body, &body) == nil && c.Customer == "" && privacy.SpellingsOf(email).Has(body.Email) {
-				found = append(found, privacy.Reminder{ID: fmt.Sprint(c.Cart, c.UpdatedAt.UnixMilli()), Cart: c.Cart, Data: c.Body})
+				found = append(found, privacy.Reminder{ID: fmt.Sprint(c.Cart, c.UpdatedAt.UnixMilli()), Cart: c.Cart, UpdatedAt: body.UpdatedAt})
 			}
 		}
 		return found, nil
+	})
+}
+
+func (l ledger) ReminderBody(ctx context.Context, id string) ([]byte, error) {
+	return transact(ctx, l, "ReminderBody", func() ([]byte, error) {
+		for _, c := range l.reminders {
+			if c.Customer == "" && fmt.Sprint(c.Cart, c.UpdatedAt.UnixMilli()) == id {
+				return c.Body, nil
+			}
+		}
+		return nil, nil
 	})
 }
 

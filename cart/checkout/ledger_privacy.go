@@ -26,6 +26,10 @@ type Owners interface {
 
 	// Reminders returns the reminders that have an email address and no customer, oldest first.
 	Reminders(ctx context.Context, email string) ([]privacy.Reminder, error)
+
+	// ReminderBody returns a reminder's copy of its cart as JSON. It returns nil if the reminder no longer exists, or now has
+	// a customer.
+	ReminderBody(ctx context.Context, id string) ([]byte, error)
 }
 
 // Erasures is the part of a [Ledger] that removes personal data.

@@ -52,6 +52,15 @@ func (s *Service) Reminders(ctx context.Context, email string) (reminders []priv
 	return reminders, err
 }
 
+// ReminderBody is like [Owners.ReminderBody].
+func (s *Service) ReminderBody(ctx context.Context, id string) (body []byte, err error) {
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		body, err = s.ledger.ReminderBody(ctx, id)
+		return err
+	})
+	return body, err
+}
+
 // EraseReminders deletes the reminders of a guest cart.
 func (s *Service) EraseReminders(ctx context.Context, cart rules.ID) error {
 	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error {

@@ -27,7 +27,7 @@ type Service struct {
 type Data struct {
 	Carts     []rules.ID // see [Service.EachCart]
 	Checkouts []checkout.Ref
-	Reminders []privacy.Reminder
+	Reminders []Reminder
 	Uncertain privacy.IDs // neither exported nor erased
 
 	// SameAddress is erased, but not exported. See [privacy.GuestShare].
@@ -41,6 +41,12 @@ type Data struct {
 	keptSize  int
 	dropped   []match
 	spellings privacy.Spellings
+}
+
+// Reminder is a reminder with the guest's email address. [Service.EachReminder] provides its copy of the cart.
+type Reminder struct {
+	privacy.Reminder
+	hides bool // see [privacy.GuestShare]
 }
 
 // cartShare has the states of a [privacy.GuestShare]. Each may be nil.
@@ -120,25 +126,22 @@ func (s Service) find(ctx context.Context, email string) (d Data, err error) {
 		return Data{}, err
 	}
 	d.spellings = privacy.SpellingsOf(email)
-	err = s.load(ctx, matches, new(checkout.Finder), func(c *record) error { return d.add(c, c.history().Share(d.spellings)) })
+	err = s.load(ctx, matches, new(checkout.Finder), func(c *record) error {
+		d.add(c, c.history().Share(d.spellings))
+		return nil
+	})
 	if err != nil {
 		return Data{}, err
 	}
 	return d, nil
 }
 
-func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
+func (d *Data) add(c *record, share privacy.GuestShare) {
 	for _, r := range c.reminders {
-		if share.Hides {
-			r.Data, err = withoutDetails(r.Data)
-			if err != nil {
-				return err
-			}
-		}
-		d.Reminders = append(d.Reminders, r)
+		d.Reminders = append(d.Reminders, Reminder{r, share.Hides})
 	}
 	if c.isCustomerCart() {
-		return nil
+		return
 	}
 	for _, own := range c.checkouts {
 		if slices.Contains(share.Checkouts, rules.ID(own.ID)) {
@@ -165,6 +168,30 @@ func (d *Data) add(c *record, share privacy.GuestShare) (err error) {
 		d.keptSize += sizeOf(c.state)
 	default:
 		d.dropped = append(d.dropped, c.match)
+	}
+}
+
+// EachReminder calls visit for the guest's reminders that are still queued. cartJSON is the reminder's copy of the cart,
+// without the contents that may be another person's.
+func (s Service) EachReminder(ctx context.Context, d Data, visit func(r Reminder, cartJSON []byte) error) error {
+	for _, r := range d.Reminders {
+		body, err := s.Checkouts.ReminderBody(ctx, r.ID)
+		if err != nil {
+			return err
+		}
+		if body == nil {
+			continue
+		}
+
+		if r.hides {
+			body, err = withoutDetails(body)
+			if err != nil {
+				return err
+			}
+		}
+		if err := visit(r, body); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -194,11 +193,8 @@ func (r *record) history() privacy.GuestHistory {
 		h.Login = login
 	}
 	for _, reminder := range r.reminders {
-		var reported struct {
-			UpdatedAt time.Time `json:"updated_at"`
-		}
-		if json.Unmarshal(reminder.Data, &reported) == nil {
-			h.Reminded = append(h.Reminded, reported.UpdatedAt)
+		if !reminder.UpdatedAt.IsZero() {
+			h.Reminded = append(h.Reminded, reminder.UpdatedAt)
 		}
 	}
 	return h

@@ -23,11 +23,11 @@ type Merge struct {
 	FromMarker, IntoMarker rules.ID `json:",omitzero"`
 }
 
-// Reminder is a cart.abandoned event that has not been delivered.
+// Reminder is a cart.abandoned event that has not been delivered, without its copy of the cart.
 type Reminder struct {
-	ID   string
-	Cart rules.ID
-	Data []byte // the cart as JSON
+	ID        string
+	Cart      rules.ID
+	UpdatedAt time.Time // the cart's last write according to that copy, or zero
 }
 
 // IDs names carts and checkouts.

@@ -171,6 +171,16 @@ func reminders(s Shop) {
 	s.Check(s.Ledger.Attribute(s.Context(), "ann", []rules.ID{remind("", "ann@example.com")}))
 	s.Equal("carts with a guest's reminder", remindedCarts(), []rules.ID{guest})
 
+	found, err := s.Ledger.Reminders(s.Context(), "ann@example.com")
+	s.Check(err)
+	body := func() string {
+		body, err := s.Ledger.ReminderBody(s.Context(), found[0].ID)
+		s.Check(err)
+		return string(body)
+	}
+	s.Equal("the reminder's body", body(), `{"email":"Ann@example.com"}`)
+
 	s.Equal("reminders were erased", []bool{eraseAbandoned(customer), eraseAbandoned(guest), eraseAbandoned(guest)}, []bool{false, true, false})
 	s.Equal("reminders afterward", len(remindedCarts()), 0)
+	s.Equal("the body afterward", body(), "")
 }

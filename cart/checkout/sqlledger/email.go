@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/internal/dialect"
@@ -150,17 +151,62 @@ func (l *Ledger) Reminders(ctx context.Context, email string) (reminders []priva
 		args[name] = "%" + strings.ToLower(unportable.ReplaceAllString(spelling, "%")) + "%"
 		likes = append(likes, dialect.MayBeLike("body", "@"+name))
 	}
-	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), args,
-		"SELECT "+eventColumns+", body FROM cartd_ledger_outbox WHERE body IS NOT NULL AND customer IS NULL AND ("+
-			strings.Join(likes, " OR ")+") ORDER BY occurred_at, subject")
+	ctx = checkout.WithPriority(ctx, checkout.PriorityReport)
+	candidates, err := l.run(ctx, args,
+		"SELECT subject, CAST(length(body) AS BIGINT)"+guestReminders+" AND ("+strings.Join(likes, " OR ")+") ORDER BY occurred_at, subject")
+	if err != nil {
+		return nil, err
+	}
+
+	// Each body is a whole cart, so they are read a page at a time.
+	var page [][]byte
+	var size int64
+	for i, r := range candidates {
+		page = append(page, as[[]byte](r[0]))
+		size += as[int64](r[1])
+		if size < checkout.PageBytes && i+1 < len(candidates) {
+			continue
+		}
+
+		found, err := l.remindersAmong(ctx, page, spellings)
+		if err != nil {
+			return nil, err
+		}
+		reminders = append(reminders, found...)
+		page, size = nil, 0
+	}
+	return reminders, nil
+}
+
+const guestReminders = " FROM cartd_ledger_outbox WHERE body IS NOT NULL AND customer IS NULL"
+
+// remindersAmong returns the reminders that have one of the subjects and one of the email addresses, oldest first.
+func (l *Ledger) remindersAmong(ctx context.Context, subjects [][]byte, emails privacy.Spellings) (reminders []privacy.Reminder, _ error) {
+	rows, err := l.run(ctx, Args{"subjects": subjects},
+		"SELECT "+eventColumns+", body"+guestReminders+" AND subject IN @subjects ORDER BY occurred_at, subject")
 	for _, r := range rows {
 		event, body := asEvent(r), as[[]byte](r[len(r)-1])
 		var cart struct {
-			Email string `json:"email"`
+			Email     string    `json:"email"`
+			UpdatedAt time.Time `json:"updated_at"`
 		}
-		if json.Unmarshal(body, &cart) == nil && spellings.Has(cart.Email) {
-			reminders = append(reminders, privacy.Reminder{ID: event.ID, Cart: event.Cart, Data: body})
+		if json.Unmarshal(body, &cart) == nil && emails.Has(cart.Email) {
+			reminders = append(reminders, privacy.Reminder{ID: event.ID, Cart: event.Cart, UpdatedAt: cart.UpdatedAt})
 		}
 	}
 	return reminders, err
+}
+
+// ReminderBody implements [checkout.Owners].
+func (l *Ledger) ReminderBody(ctx context.Context, id string) ([]byte, error) {
+	args, err := eventArgs(id)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), args,
+		"SELECT body FROM cartd_ledger_outbox"+thisEvent+" AND customer IS NULL")
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return as[[]byte](rows[0][0]), err
 }
