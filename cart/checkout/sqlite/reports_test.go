@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 )
 
 // planner records the query plans of the statements that it runs.
@@ -148,4 +150,51 @@ func TestPageByEmailDoesNotGrowWithTheList(t *testing.T) {
 	rows, more, err := l.List(t.Context(), checkout.Query{Email: "ann@example.com", Limit: 600})
 	s.Check(err)
 	s.Equal("rows, and whether more follow", []any{len(rows), more}, []any{600, false})
+}
+
+// largestResult records the most bytes that one statement has yielded.
+type largestResult struct {
+	*database
+	bytes *int
+}
+
+func (l largestResult) Run(ctx context.Context, t sqlledger.Transaction) error {
+	err := l.database.Run(ctx, t)
+	for _, s := range t {
+		size := 0
+		for _, value := range slices.Concat(s.Rows...) {
+			b, _ := value.([]byte)
+			size += len(b)
+		}
+		*l.bytes = max(*l.bytes, size)
+	}
+	return err
+}
+
+func TestRemindersAreReadInPages(t *testing.T) {
+	const count, bodyBytes = 12, 1 << 20
+	largest := largestResult{openDatabase(t), new(int)}
+	l := sqlledger.New(largest, sqlledger.Options{Webhooks: true}, nil)
+	s := ledgertest.Shop{TB: t, Ledger: l}
+
+	body := fmt.Appendf(nil, `{"email":"ann@example.com","note":%q}`, strings.Repeat("x", bodyBytes))
+	var want []rules.ID
+	for i := range count {
+		now := time.Now().Add(time.Duration(i) * time.Second)
+		idle := checkout.AbandonedCart{Cart: rules.NewID(), UpdatedAt: now, Body: body}
+		_, err := l.Abandon(t.Context(), checkout.Search{Found: []checkout.AbandonedCart{idle}, Now: now})
+		s.Check(err)
+		want = append(want, idle.Cart)
+	}
+
+	found, err := l.Reminders(t.Context(), "ann@example.com")
+	s.Check(err)
+	var got []rules.ID
+	for _, r := range found {
+		got = append(got, r.Cart)
+	}
+	s.Equal("carts", got, want)
+	if *largest.bytes > checkout.PageBytes+len(body) {
+		t.Errorf("one statement yielded %d bytes", *largest.bytes)
+	}
 }

@@ -187,11 +187,12 @@ func (l *Ledger) remindersAmong(ctx context.Context, subjects [][]byte, emails p
 	for _, r := range rows {
 		event, body := asEvent(r), as[[]byte](r[len(r)-1])
 		var cart struct {
-			Email     string    `json:"email"`
-			UpdatedAt time.Time `json:"updated_at"`
+			Email     string `json:"email"`
+			UpdatedAt string `json:"updated_at"`
 		}
 		if json.Unmarshal(body, &cart) == nil && emails.Has(cart.Email) {
-			reminders = append(reminders, privacy.Reminder{ID: event.ID, Cart: event.Cart, UpdatedAt: cart.UpdatedAt})
+			updated, _ := time.Parse(time.RFC3339, cart.UpdatedAt) // an invalid time must not hide the reminder from an erasure
+			reminders = append(reminders, privacy.Reminder{ID: event.ID, Cart: event.Cart, UpdatedAt: updated})
 		}
 	}
 	return reminders, err
