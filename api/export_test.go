@@ -219,6 +219,46 @@ func TestLargeCartsSpanPages(t *testing.T) {
 	m.do("GET", shared.path, "", m.admin...).want(200).wantContains("bob@").wantOmits("High Road")
 }
 
+func TestLargeCartsOfACustomerSpanPages(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := openFullShop(t)
+		var ids []string
+		for range largeCount {
+			m.advance(time.Second)
+			c := m.cartScene()
+			m.enlarge(c.path, c.credentials...)
+			m.merge(c.created, as("zoe")...).want(200)
+			ids = append(ids, c.ID)
+		}
+		m.advance(time.Second)
+		own := m.cartOf("zoe")
+		m.do("PATCH", own, `{"note":"last"}`, as("zoe")...).want(200)
+		ids = append(ids, strings.TrimPrefix(own, cartsPath))
+
+		size := 0
+		for _, c := range must(m.service.CartsOf(t.Context(), "zoe")) {
+			size += c.Size()
+		}
+		if size > largeBytes/10 {
+			t.Errorf("finding the carts kept %d bytes", size)
+		}
+
+		m.wantShortPages(cartsRoute+"?customer_id=zoe", ids)
+		for _, node := range []*shop{m.shop, m.with(func(o *Options) { o.Checkouts = nil })} {
+			var export client.CustomerExport
+			node.do("GET", "/v1/customers/zoe", "", m.admin...).want(200).decode(&export)
+			lacksLines := slices.ContainsFunc(export.Carts, func(c client.Cart) bool { return len(c.LineItems) == 0 })
+			if len(export.Carts) != len(ids) || lacksLines {
+				t.Errorf("the export has %d of %d carts; lines are missing: %v", len(export.Carts), len(ids), lacksLines)
+			}
+		}
+
+		m.do("DELETE", "/v1/customers/zoe", "", m.admin...).want(204)
+		m.wantListed(cartsRoute+"?limit=100", 0)
+	})
+}
+
 func TestListsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{timeout: time.Minute, lists: make(turns, maxLists)}

@@ -5,7 +5,7 @@
 //
 // A [Manager] does five things:
 //
-//   - It finds a customer's current carts ([Manager.CartID], [Manager.Carts]).
+//   - It finds a customer's current carts ([Manager.CartID], [Manager.Outlines], [Manager.Load]).
 //   - It merges a guest cart into a customer cart at login ([Manager.Merge]). A node that has not seen the merge still
 //     accepts writes to the guest cart, so these late writes are carried over in the background ([Manager.Observe],
 //     [Manager.Review]). It merges one customer's cart into another's in the same way ([Manager.MergeCustomerCart]).
