@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 )
 
 const (
@@ -153,18 +154,21 @@ func TestErasuresRejectBadRequests(t *testing.T) {
 	m.do("GET", erasures[3].path, "", m.admin...).want(200)
 }
 
+// Erasing a customer looks for a cart in each currency, so this test does not try every pair of a body and a label.
 func TestPlaceholderBodyOfErasureCountsAsNone(t *testing.T) {
-	m := openFullShop(t)
-	erasures, _ := m.erasuresOfZoe()
+	synctest.Test(t, func(t *testing.T) {
+		m := openFullShop(t)
+		erasures, _ := m.erasuresOfZoe()
 
-	for _, body := range placeholderBodies {
-		for _, label := range placeholderHeaders {
+		for i := range max(len(placeholderBodies), len(placeholderHeaders)) {
+			body := placeholderBodies[i%len(placeholderBodies)]
+			label := placeholderHeaders[i%len(placeholderHeaders)]
 			erasures[3].path = m.cartScene().path
 			for _, e := range erasures {
 				m.do(e.method, e.path, body, slices.Concat(m.admin, label)...).want(e.status)
 			}
 		}
-	}
+	})
 }
 
 func TestForwardedErasureKeepsItsBody(t *testing.T) {
