@@ -22,7 +22,8 @@ type record struct {
 	state     *rules.State // nil if the cart is erased or purged
 	target    *rules.State // the existing customer's cart that it was merged into, or nil
 	checkouts []checkout.Ref
-	facts     []privacy.Checkout // of checkouts
+	facts     []privacy.Checkout    // of checkouts
+	positions privacy.LinePositions // of state; set with the first checkout
 }
 
 func (r *record) isCustomerCart() bool {
@@ -121,10 +122,16 @@ func (s Service) loadCheckouts(ctx context.Context, page []*record, finder *chec
 		ids = append(ids, r.id)
 	}
 	return s.Checkouts.OfCarts(ctx, ids, finder, func(ref checkout.Ref, c *checkout.Checkout) {
-		r := byID[c.Cart]
-		r.checkouts = append(r.checkouts, ref)
-		r.facts = append(r.facts, factsOf(c))
+		byID[c.Cart].addCheckout(ref, c)
 	})
+}
+
+func (r *record) addCheckout(ref checkout.Ref, c *checkout.Checkout) {
+	if r.positions == nil {
+		r.positions = privacy.PositionsOf(r.state)
+	}
+	r.checkouts = append(r.checkouts, ref)
+	r.facts = append(r.facts, factsOf(c, r.positions))
 }
 
 func (s Service) searchCarts(ctx context.Context, email string) (ids []rules.ID, _ error) {
@@ -200,7 +207,7 @@ func (r *record) history() privacy.GuestHistory {
 	return h
 }
 
-func factsOf(c *checkout.Checkout) privacy.Checkout {
+func factsOf(c *checkout.Checkout, positions privacy.LinePositions) privacy.Checkout {
 	facts := privacy.Checkout{
 		ID: rules.ID(c.ID), Cart: c.Cart, Customer: c.Customer, CreatedAt: c.CreatedAt, CompletedAt: c.CompletedAt,
 		Paying:    c.Payment != nil && c.Payment.State == checkout.PaymentPending,
@@ -217,10 +224,12 @@ func factsOf(c *checkout.Checkout) privacy.Checkout {
 	}
 	hasAddress := c.Email != nil || len(facts.Addresses) > 0
 	hasText := c.Note != nil || len(c.Metadata)+len(c.PrivateMetadata) > 0 || c.HasOptions()
+	var lines []rules.LineID
 	for _, l := range c.Lines {
-		facts.Lines = append(facts.Lines, l.ID)
+		lines = append(lines, l.ID)
 		hasText = hasText || len(l.Metadata) > 0
 	}
+	facts.Lines = positions.Set(lines)
 	facts.Blank = !hasAddress && !hasText
 	return facts
 }

@@ -199,11 +199,11 @@ func (r *guestRule) authorsOfDetail(detail crdt.Register) Owner {
 	return authors
 }
 
-// ownersWith returns the set of the owners of the checkouts that have a line and satisfy a condition.
+// ownersWith returns the set of the owners of the checkouts that have a line of the cart and satisfy a condition.
 func (r *guestRule) ownersWith(l *crdt.Line, condition func(Checkout) bool) (owners Owner) {
-	id, _ := rules.LineOf(l.Key)
+	position, _ := slices.BinarySearchFunc(r.State.Lines, l.Key, func(l *crdt.Line, key string) int { return cmp.Compare(l.Key, key) })
 	for _, c := range r.timeline {
-		if condition(c.Checkout) && slices.Contains(c.Lines, id) {
+		if condition(c.Checkout) && c.Lines.has(position) {
 			owners |= c.owner
 		}
 	}

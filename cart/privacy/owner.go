@@ -35,7 +35,7 @@ type Checkout struct {
 	Paying    bool            // a payment is pending
 	Erased    bool            // its personal data was erased
 	Blank     bool            // it has neither personal data nor line options
-	Lines     []rules.LineID
+	Lines     LineSet         // those of its lines that the cart still has
 }
 
 func (c Checkout) completed() bool { return !c.CompletedAt.IsZero() }
