@@ -22,7 +22,7 @@ const (
 		` + setSnapshot + setLabel + `, email_hour = excluded.email_hour, email_hash = excluded.email_hash` + ifUnchanged
 
 	// selectUnhashed and updateHashes are the equivalents of selectUnlabeled and updateLabels.
-	selectUnhashed = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnhashed +
+	selectUnhashed = "SELECT " + staleColumns + "FROM carts WHERE " + isUnhashed +
 		" ORDER BY email_hour LIMIT (SELECT $1::BIGINT)"
 	updateHashes = `UPDATE carts SET kind = w.kind, updated_at = w.updated_at, hourly = FALSE, filed_at = w.updated_at,
 			expires_hour = ` + hashedHour + `, labelled_hour = ` + hashedHour + `, email_hour = ` + hashedHour + `, email_hash = w.email_hash

@@ -25,7 +25,7 @@ const (
 	lastHour    = "2147483647"
 
 	// selectUnlabeled has an ORDER BY to make the planner use the partial index, whose rows are in table order.
-	selectUnlabeled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnlabeled +
+	selectUnlabeled = "SELECT " + staleColumns + "FROM carts WHERE " + isUnlabeled +
 		" ORDER BY kind LIMIT (SELECT $1::BIGINT)"
 
 	// updateLabels skips locked rows and leaves revisions unchanged, so it never waits for a commit or makes one retry.
@@ -113,9 +113,13 @@ func (s *Store) label(ctx context.Context, rows []snapshot) error {
 	ids, checksums := make([][]byte, len(rows)), make([]int64, len(rows))
 	labels := make([]stored.Label, len(rows))
 	for i := range rows {
+		r, err := s.withState(ctx, rows[i])
+		if err != nil {
+			return err
+		}
 		ids[i] = rows[i].ID[:]
-		checksums[i] = rows[i].checksum
-		labels[i] = stored.LabelOf(rows[i].state)
+		checksums[i] = r.checksum
+		labels[i] = stored.LabelOf(r.state)
 	}
 	kinds, times := columnsOf(labels)
 	statement, args := updateLabels, []any{ids, checksums, kinds, times}

@@ -79,6 +79,38 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	wantListed(t, s, rules.GuestCart, 1)
 }
 
+func TestLargeUnlabeledRowsAreReadOneAtATime(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Parallel()
+	const count = 3
+	url := pgtest.New(t)
+	s := open(t, url, Options{})
+	for range count {
+		b := newBasket()
+		for i := range 100 {
+			b.add(t, strings.Repeat("x", 500+i))
+		}
+		commit(t, s, b.add(t, "apples"))
+		rewrite(t, url, b)
+	}
+
+	for _, statement := range []string{selectUnlabeled, selectUnhashed} {
+		rows, err := s.readSnapshots(background, statement, labelsPerStep)
+		if err != nil || slices.ContainsFunc(rows, func(r snapshot) bool { return r.state != nil }) {
+			t.Errorf("a step of %d rows holds large states, or failed: %v", len(rows), err)
+		}
+	}
+	wantListed(t, s, rules.CustomerCart, count)
+
+	if err := s.labelAll(background); err != nil {
+		t.Fatal(err)
+	}
+	if rows, err := s.readSnapshots(background, selectUnlabeled, labelsPerStep); err != nil || len(rows) > 0 {
+		t.Errorf("%d rows have no label: %v", len(rows), err)
+	}
+	wantListed(t, s, rules.CustomerCart, count)
+}
+
 // TestRewriteWithinTheHour checks that an unlabeled write is detected even if the expiry hour is unchanged, or if the
 // row has none because it is a customer cart.
 func TestRewriteWithinTheHour(t *testing.T) {

@@ -25,8 +25,10 @@ const (
 			AND filed_at = ANY (ARRAY (SELECT DISTINCT filed_at FROM (` + firstHours + `) AS hours))
 		ORDER BY updated_at %[1]s, id %[1]s` + hiddenLimit
 
-	// listedColumns omits a large state, because the page may end before it. selectOmitted reads it when it is needed.
-	listedColumns = "id, CASE WHEN length(state) <= 32768 THEN state END, checksum, updated_at "
+	// smallState omits a large state, because many of them do not fit in memory. selectOmitted reads one when it is needed.
+	smallState    = "CASE WHEN length(state) <= 32768 THEN state END"
+	listedColumns = "id, " + smallState + ", checksum, updated_at "
+	staleColumns  = "id, " + smallState + ", checksum, CAST(0 AS BIGINT) "
 	selectOmitted = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE id = $1"
 
 	exactRows   = "FROM carts WHERE kind = $1 AND NOT hourly AND (filed_at, id) > ($2, $3) AND (filed_at, id) < ($4, $5)"
@@ -51,8 +53,12 @@ func (s *Store) List(ctx context.Context, q store.Query) (carts []store.Listed, 
 		unhashed, err = s.remainingStale(ctx, selectUnhashed)
 		unlabeled = append(unlabeled, unhashed...)
 	}
+	var l stored.Listing
 	if err == nil {
-		carts, next, err = s.listing(ctx, q, unlabeled, byHash).Page(q)
+		l, err = s.listing(ctx, q, unlabeled, byHash)
+	}
+	if err == nil {
+		carts, next, err = l.Page(q)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("postgres: list: %w", err)
@@ -77,15 +83,25 @@ func (s *Store) remainingStale(ctx context.Context, selectStale string) (_ []sna
 	return nil, err
 }
 
-func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot, byHash bool) (l stored.Listing) {
+func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot, byHash bool) (l stored.Listing, _ error) {
 	states := make(map[rules.ID]*crdt.State)
-	for _, r := range unlabeled {
-		if stored.Matches(r.state, q) {
+	omitted := make(map[rules.ID]bool)
+	for _, row := range unlabeled {
+		r, err := s.withState(ctx, row)
+		if err != nil {
+			return l, err
+		}
+		if !stored.Matches(r.state, q) {
+			continue
+		}
+
+		l.Unindexed = append(l.Unindexed, store.Listed{ID: r.ID, State: r.state}.Position())
+		if row.omitted {
+			omitted[r.ID] = true
+		} else {
 			states[r.ID] = r.state
-			l.Unindexed = append(l.Unindexed, store.Listed{ID: r.ID, State: r.state}.Position())
 		}
 	}
-	omitted := make(map[rules.ID]bool)
 	direction := "ASC"
 	if q.NewestFirst {
 		direction = "DESC"
@@ -113,13 +129,27 @@ func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot
 		if !omitted[id] {
 			return states[id], nil
 		}
-		rows, err := s.readSnapshots(ctx, selectOmitted, id[:])
-		if err != nil || len(rows) == 0 {
-			return nil, err
-		}
-		return rows[0].state, nil
+		r, err := s.readWhole(ctx, id)
+		return r.state, err
 	}
-	return l
+	return l, nil
+}
+
+// withState returns r, or reads the row again if its state was omitted.
+func (s *Store) withState(ctx context.Context, r snapshot) (snapshot, error) {
+	if !r.omitted {
+		return r, nil
+	}
+	return s.readWhole(ctx, r.ID)
+}
+
+// readWhole reads a row of any size. The state is nil if the row no longer exists.
+func (s *Store) readWhole(ctx context.Context, id rules.ID) (snapshot, error) {
+	rows, err := s.readSnapshots(ctx, selectOmitted, id[:])
+	if err != nil || len(rows) == 0 {
+		return snapshot{Position: store.Position{ID: id}}, err
+	}
+	return rows[0], nil
 }
 
 // snapshot is a row of the carts table.
@@ -127,7 +157,7 @@ type snapshot struct {
 	store.Position // according to the row's label
 	checksum       int64
 	state          *crdt.State // nil if the row is damaged or newer, or if omitted is set
-	omitted        bool        // see listedColumns
+	omitted        bool        // see smallState
 }
 
 // readSnapshots runs a query that returns id, state, checksum and updated_at.
