@@ -146,3 +146,63 @@ func TestCommitsAreLimitedByTheCartsOfTheTargetToo(t *testing.T) {
 		t.Errorf("one commit joined carts of %d bytes, want at most 3 MiB", joined)
 	}
 }
+
+// addLogins merges guest carts with the same contents into the cart of the customer anna, and returns their ids.
+func addLogins(t *testing.T, db store.Store, key *rules.CustomerKey, count int, contents []byte) (guests []rules.ID) {
+	t.Helper()
+	r := &restoration{into: db, now: time.Now()}
+	id := key.CartID("anna", "EUR", 0)
+	customer, err := r.stored(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, err := crdt.DecodeState(contents)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	event := crdt.Event{Replica: 1, At: customer.Lifetime.Updated + 1}
+	logins := event.Touch(customer)
+	for i := range count {
+		guest := rules.NewID()
+		event.Adopt(logins, crdt.ReplicaID(i+2), string(guest[:]))
+		if err := db.Commit(t.Context(), []store.Change{{ID: guest, State: r.editor().Redirect(state, id)}}); err != nil {
+			t.Fatal(err)
+		}
+		guests = append(guests, guest)
+	}
+
+	customer, err = customer.Apply(logins)
+	if err == nil {
+		err = db.Commit(t.Context(), []store.Change{{ID: id, State: customer}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return guests
+}
+
+func TestKeyChangeCommitsAFewGuestCartsAtATime(t *testing.T) {
+	former, key := &rules.CustomerKey{1}, &rules.CustomerKey{2}
+	into := &largestCommit{Store: storeWith(t, former, 1, 0)}
+	large := cartWith(1, 1000, 500)
+	guests := addLogins(t, into, former, 12, large)
+
+	r := &restoration{into: into, now: time.Now(), log: slog.New(slog.DiscardHandler)}
+	if moved, err := r.rekey(t.Context(), key); moved != 1 || err != nil {
+		t.Fatalf("moved %d carts: %v", moved, err)
+	}
+
+	if size := into.changes * len(large); size > 3<<20 {
+		t.Errorf("one commit had carts of %d bytes, want at most 3 MiB", size)
+	}
+	for _, id := range guests {
+		guest, err := r.stored(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if target, _ := rules.MergedInto(guest); target != key.CartID("anna", "EUR", 0) {
+			t.Errorf("the guest cart %v was not redirected", id)
+		}
+	}
+}

@@ -38,8 +38,15 @@ func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former s
 		if err != nil {
 			return err
 		}
-		if into, _ := rules.MergedInto(guest); into == former.ID && id != current.ID {
-			r.batch = append(r.batch, store.Change{ID: id, State: r.editor().Redirect(guest, current.ID)})
+		if into, _ := rules.MergedInto(guest); into != former.ID || id == current.ID {
+			continue
+		}
+
+		redirected := r.editor().Redirect(guest, current.ID)
+		r.buf = crdt.AppendState(r.buf[:0], redirected)
+		size := 2 * len(r.buf) // the commit may read the stored cart again
+		if err := r.add(ctx, store.Change{ID: id, State: redirected}, size); err != nil {
+			return err
 		}
 	}
 	if err := r.commit(ctx); err != nil || r.rejected > rejected {
