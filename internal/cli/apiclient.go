@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	apiTimeout     = 30 * time.Second // per request
+	apiTimeout     = 30 * time.Second // per request, or per read of an export
 	maxAPIResponse = 256 << 20        // bytes; enough for a page of the largest carts
 	// A request is sent up to apiAttempts times, but is retried only if the response has a Retry-After of at most
 	// maxRetryAfter.
@@ -60,20 +60,14 @@ var apiHTTPClient = &http.Client{
 
 // get requests path and decodes the JSON response into the value that into points to.
 func (c *apiClient) get(ctx context.Context, path string, into any) error {
-	_, err := c.getWithHeader(ctx, path, into)
-	return err
-}
-
-// getWithHeader is like get, but also returns the response's headers.
-func (c *apiClient) getWithHeader(ctx context.Context, path string, into any) (http.Header, error) {
 	response, err := c.exchange(ctx, http.MethodGet, path, http.StatusOK)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := json.Unmarshal(response.body, into); err != nil {
-		return nil, fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
+		return fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
 	}
-	return response.header, nil
+	return nil
 }
 
 // urlHint returns advice to append to an error, if no connection could be made.
@@ -87,8 +81,13 @@ func urlHint(err error) string {
 // exchange sends a request, which must be idempotent, and returns the response if its status is want. It retries if
 // the node responds with a short Retry-After.
 func (c *apiClient) exchange(ctx context.Context, method, path string, want int) (apiResponse, error) {
+	return c.repeat(ctx, want, func() (apiResponse, error) { return c.send(ctx, method, path) })
+}
+
+// repeat is like exchange, for a request that send makes.
+func (c *apiClient) repeat(ctx context.Context, want int, send func() (apiResponse, error)) (apiResponse, error) {
 	for attempt := 1; ; attempt++ {
-		response, err := c.send(ctx, method, path)
+		response, err := send()
 		if err != nil {
 			return apiResponse{}, fmt.Errorf("%s: %w%s", c.url, err, urlHint(err))
 		}
@@ -114,26 +113,76 @@ type apiResponse struct {
 }
 
 func (c *apiClient) send(ctx context.Context, method, path string) (apiResponse, error) {
-	request, err := http.NewRequestWithContext(ctx, method, c.url+path, nil)
+	response, err := c.open(ctx, apiHTTPClient, method, path)
 	if err != nil {
 		return apiResponse{}, err
+	}
+	defer response.Body.Close()
+	return readResponse(response)
+}
+
+// open sends a request. The caller must close the response's body.
+func (c *apiClient) open(ctx context.Context, via *http.Client, method, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, nil)
+	if err != nil {
+		return nil, err
 	}
 	if c.key != "" {
 		request.Header.Set("Authorization", "Bearer "+c.key)
 	}
-	response, err := apiHTTPClient.Do(request)
-	if err != nil {
-		if e := new(url.Error); errors.As(err, &e) {
-			err = e.Err // drop the URL; the caller adds it
-		}
-		return apiResponse{}, err
+	response, err := via.Do(request)
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err // drop the URL; the caller adds it
 	}
-	defer response.Body.Close()
+	return response, err
+}
+
+func readResponse(response *http.Response) (apiResponse, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, maxAPIResponse))
 	if errors.As(err, new(*http.MaxBytesError)) {
 		err = fmt.Errorf("the response is larger than %d MiB", maxAPIResponse>>20)
 	}
 	return apiResponse{response.StatusCode, response.Header, body}, err
+}
+
+var errSilent = fmt.Errorf("the node sent nothing for %v", apiTimeout)
+
+// stream is like get, for a response of any size and duration, whose body it passes to read. It fails if the node is silent
+// for apiTimeout. It does not retry once it has called read.
+func (c *apiClient) stream(ctx context.Context, path string, read func(io.Reader) error) (http.Header, error) {
+	unlimited := *apiHTTPClient
+	unlimited.Timeout = 0
+
+	response, err := c.repeat(ctx, http.StatusOK, func() (apiResponse, error) {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		silence := time.AfterFunc(apiTimeout, func() { cancel(errSilent) })
+		defer silence.Stop()
+
+		response, err := c.open(ctx, &unlimited, http.MethodGet, path)
+		if err != nil {
+			return apiResponse{}, err
+		}
+		defer response.Body.Close()
+
+		if response.StatusCode != http.StatusOK {
+			return readResponse(response)
+		}
+		return apiResponse{status: response.StatusCode, header: response.Header}, read(timedReader{response.Body, silence})
+	})
+	return response.header, err
+}
+
+// timedReader runs a timer of apiTimeout during each read. The time between reads is not the node's fault.
+type timedReader struct {
+	from  io.Reader
+	timer *time.Timer
+}
+
+func (r timedReader) Read(p []byte) (int, error) {
+	r.timer.Reset(apiTimeout)
+	defer r.timer.Stop()
+	return r.from.Read(p)
 }
 
 // describeFailure formats an unexpected response as an error message. If a wrong flag is the likely cause, the message

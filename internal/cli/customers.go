@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/api/client"
 	"cartd/cart/rules"
 	"cartd/internal/base/program"
 )
@@ -55,17 +53,14 @@ func checkCustomerID(id string) error {
 func customerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
 
 func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
-	var export json.RawMessage
-	header, err := c.getWithHeader(cmd.Context(), customerPath(args[0]), &export)
+	out := &heldOutput{to: cmd.OutOrStdout()}
+	data, err := c.readExport(cmd.Context(), customerPath(args[0]), out)
 	if err != nil {
 		return err
 	}
-	warnOfLaterIDs(cmd.ErrOrStderr(), header)
-	var data client.CustomerExport
-	if json.Unmarshal(export, &data) == nil {
-		warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
-	}
-	return printJSON(cmd.OutOrStdout(), export, "  ")
+	warnOfLaterIDs(cmd.ErrOrStderr(), data.header)
+	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
+	return out.flush()
 }
 
 // customerEraser holds the flags of cartd customers erase.
@@ -80,14 +75,13 @@ type customerPreview struct {
 // preview shows what the erasure leaves alone or endangers. It asks no question, because a script may inherit a terminal. It
 // fails only in a dry run, because data that cannot be exported must still be erased.
 func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) (customerPreview, error) {
-	var data client.CustomerExport
-	header, err := c.getWithHeader(cmd.Context(), customerPath(id), &data)
+	data, err := c.readExport(cmd.Context(), customerPath(id), nil)
 	if err != nil && !e.dryRun {
 		fmt.Fprintln(cmd.ErrOrStderr(), "cannot check for undelivered orders:", err)
 		return customerPreview{withOptions: []string{"the node's log of this erasure has the ids"}}, nil
 	}
 	if err == nil && e.dryRun {
-		err = printMatches(cmd.OutOrStdout(), &client.GuestExport{Carts: data.Carts, Checkouts: data.Checkouts})
+		err = printMatches(cmd.OutOrStdout(), &data.GuestExport)
 	}
 	if err != nil {
 		return customerPreview{}, err
@@ -95,8 +89,8 @@ func (e *customerEraser) preview(cmd *cobra.Command, c *apiClient, id string) (c
 	warnOfUncertain(cmd.ErrOrStderr(), data.UncertainCheckoutIDs, data.UncertainCartIDs)
 	warnOfUndelivered(cmd.ErrOrStderr(), data.UndeliveredCheckoutIDs)
 	warnOfPendingPayments(cmd.ErrOrStderr(), data.Checkouts)
-	warnOfLaterIDs(cmd.ErrOrStderr(), header)
-	return customerPreview{header, idsWithOptions(data.Checkouts...)}, nil
+	warnOfLaterIDs(cmd.ErrOrStderr(), data.header)
+	return customerPreview{data.header, idsWithOptions(data.Checkouts...)}, nil
 }
 
 func (e *customerEraser) erase(cmd *cobra.Command, c *apiClient, id, query string) error {

@@ -3,7 +3,6 @@ package cli
 import (
 	"bufio"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -50,27 +49,57 @@ type guestCommands struct{ yes bool }
 func guestPath(email string) string { return "/v1/guests?email=" + url.QueryEscape(email) }
 
 func (g *guestCommands) export(cmd *cobra.Command, c *apiClient, args []string) error {
-	found, err := review(cmd, c, args[0])
+	out := &heldOutput{to: io.Discard} // nothing is printed before the confirmation
+	if g.yes {
+		out.to = cmd.OutOrStdout()
+	}
+	found, err := review(cmd, c, args[0], out)
 	if err != nil {
 		return err
 	}
 	warnOfUnsearched(cmd.ErrOrStderr(), found.header)
-	if found.matches != nil {
+	if !found.empty() {
 		if err := g.confirm(cmd, "Export this data?"); err != nil {
 			return err
 		}
 	}
-	return printJSON(cmd.OutOrStdout(), found.export, "  ")
+
+	if out.started && !g.yes {
+		return exportAgain(cmd, c, args[0], found)
+	}
+	out.to = cmd.OutOrStdout()
+	return out.flush()
 }
 
-func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query string) error {
-	found, err := review(cmd, c, email)
+var errMoreMatches = errors.New("the guest has new matches that were not confirmed, so discard any output and repeat the command")
+
+// exportAgain prints an export that was too large to hold during its confirmation.
+func exportAgain(cmd *cobra.Command, c *apiClient, email string, confirmed *exportSummary) error {
+	out := &heldOutput{to: cmd.OutOrStdout()}
+	found, err := c.readExport(cmd.Context(), guestPath(email), out)
 	if err != nil {
 		return err
 	}
-	matches := found.matches
-	if matches == nil {
-		return checkAllSearched(cmd.ErrOrStderr(), found.header)
+	if found.header.Get(unsearchedHeader) != confirmed.header.Get(unsearchedHeader) {
+		warnOfUnsearched(cmd.ErrOrStderr(), found.header)
+	}
+
+	shown := confirmed.ids()
+	for id := range found.ids() {
+		if !shown[id] {
+			return errMoreMatches
+		}
+	}
+	return out.flush()
+}
+
+func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query string) error {
+	matches, err := review(cmd, c, email, nil)
+	if err != nil {
+		return err
+	}
+	if matches.empty() {
+		return checkAllSearched(cmd.ErrOrStderr(), matches.header)
 	}
 	warnOfUndelivered(cmd.ErrOrStderr(), matches.UndeliveredCheckoutIDs)
 	warnOfPendingPayments(cmd.ErrOrStderr(), matches.Checkouts)
@@ -105,35 +134,23 @@ func checkAllSearched(w io.Writer, header http.Header) error {
 	return errors.New("the erasure is incomplete, because a region was not searched; repeat it once that region is back")
 }
 
-// guestSearch is the response to a guest's export.
-type guestSearch struct {
-	header  http.Header
-	export  json.RawMessage
-	matches *client.GuestExport // nil if there are none
-}
-
-// review fetches a guest's export and shows the matches on standard error.
-func review(cmd *cobra.Command, c *apiClient, email string) (found guestSearch, err error) {
-	found.header, err = c.getWithHeader(cmd.Context(), guestPath(email), &found.export)
+// review fetches a guest's export as [apiClient.readExport] does, and shows the matches on standard error.
+func review(cmd *cobra.Command, c *apiClient, email string, out io.Writer) (*exportSummary, error) {
+	matches, err := c.readExport(cmd.Context(), guestPath(email), out)
 	if err != nil {
-		return guestSearch{}, err
+		return nil, err
 	}
-	matches := new(client.GuestExport)
-	if err := json.Unmarshal(found.export, matches); err != nil {
-		return guestSearch{}, err
-	}
-	if len(matches.Carts)+len(matches.Checkouts)+len(matches.Events) == 0 {
+	if matches.empty() {
 		fmt.Fprintln(cmd.ErrOrStderr(), "no guest has this email address; cartd carts list --email also finds customers")
 		warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
-		return found, nil
+		return matches, nil
 	}
-	if err := printMatches(cmd.ErrOrStderr(), matches); err != nil {
-		return guestSearch{}, err
+	if err := printMatches(cmd.ErrOrStderr(), &matches.GuestExport); err != nil {
+		return nil, err
 	}
 	warnOfSameAddress(cmd.ErrOrStderr(), matches.SameAddressCheckoutIDs)
 	warnOfUncertain(cmd.ErrOrStderr(), matches.UncertainCheckoutIDs, matches.UncertainCartIDs)
-	found.matches = matches
-	return found, nil
+	return matches, nil
 }
 
 var errDeclined = errors.New("nothing was done; answer y, or pass --yes")
