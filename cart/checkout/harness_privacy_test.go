@@ -80,7 +80,8 @@ func (l ledger) Reminders(ctx context.Context, email string) ([]privacy.Reminder
 				UpdatedAt time.Time `json:"updated_at"`
 			}
 			if json.Unmarshal(c.Body, &body) == nil && c.Customer == "" && privacy.SpellingsOf(email).Has(body.Email) {
-				found = append(found, privacy.Reminder{ID: fmt.Sprint(c.Cart, c.UpdatedAt.UnixMilli()), Cart: c.Cart, UpdatedAt: body.UpdatedAt})
+				id := fmt.Sprint(c.Cart, c.UpdatedAt.UnixMilli())
+				found = append(found, privacy.Reminder{ID: id, Cart: c.Cart, UpdatedAt: body.UpdatedAt})
 			}
 		}
 		return found, nil

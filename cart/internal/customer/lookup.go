@@ -46,7 +46,9 @@ func (m *Manager) locate(ctx context.Context, customer, currency string) (Locati
 
 // currentCarts returns the first generation of a customer's cart that is not erased, for each currency in which that
 // cart exists. It keeps only what reduce returns for each.
-func (m *Manager) currentCarts(ctx context.Context, key *rules.CustomerKey, customer string, reduce reducer) (carts []store.Listed, _ error) {
+func (m *Manager) currentCarts(
+	ctx context.Context, key *rules.CustomerKey, customer string, reduce reducer,
+) (carts []store.Listed, _ error) {
 	currencies := rules.Currencies()
 	for generation := 0; len(currencies) > 0; generation++ {
 		if generation > rules.MaxErasures {
