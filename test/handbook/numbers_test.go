@@ -159,7 +159,6 @@ func figures(t *testing.T) []figure {
 		{"refuses more than {25} requests for each", "api/overload", "saturatedRefusals"},
 		{"The Go client retries for {10 s}", "api/client", "defaultRetryTimeout"},
 		{"get a summary every {10 s}", "api/overload", "summaryInterval"},
-		{"from the default of {5 s}", "api/overload", "MaxDelay"},
 		{"get 503 `overloaded` after {5 s}", "api/overload", "MaxDelay"},
 		{"lost more than {a minute} before", "internal/node", "zoneLossWindow"},
 		{"was idle for {48 hours}", "cart/rules", "RetryWindow"},
