@@ -100,6 +100,10 @@ func TestGoShopOnTwoRegions(t *testing.T) {
 // any checkout. It returns the directory.
 func buildReleasedExample(t *testing.T) string {
 	t.Helper()
+
+	// The steps below have no module proxy. This fills the module cache with all that they need.
+	runIn(t, testutil.Path("examples/go"), os.Environ(), "go", "mod", "tidy", "-diff")
+
 	published, dir := t.TempDir(), filepath.Join(t.TempDir(), "shop")
 	// Go also asks the module's host whether a shorter path is a module. A local proxy keeps those requests off the network.
 	notFound := httptest.NewServer(http.NotFoundHandler())
