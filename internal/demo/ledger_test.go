@@ -27,6 +27,10 @@ func TestCutOffRegionReachesNoLedgerMethod(t *testing.T) {
 			args = append(args, reflect.Zero(method.Type.In(i)))
 		}
 
+		if method.Name == "ReminderBody" { // it rejects a malformed id without a query
+			args[1] = reflect.ValueOf("cart_abandoned_" + rules.NewID().String())
+		}
+
 		call := reflect.ValueOf(l).MethodByName(method.Name).Call
 		if method.Type.IsVariadic() {
 			args = args[:len(args)-1]
