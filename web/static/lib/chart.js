@@ -6,6 +6,13 @@ import { signal } from '../vendor/signals.js';
 import UPlot from '../vendor/uplot.js';
 import { samples } from './samples.js';
 
+// Only views with a chart need uPlot's styles. They go first, so that the page's own rules override them.
+const styles = Object.assign(document.createElement('link'), { rel: 'stylesheet', href: new URL('../vendor/uplot.css', import.meta.url).href });
+await new Promise((settled) => {
+  styles.onload = styles.onerror = settled;
+  document.head.prepend(styles);
+});
+
 /** @import { Sample } from './samples.js' */
 
 /**
