@@ -95,7 +95,7 @@ async function openCheckout(tab, jwt) {
   let posted;
   await tab.route('**/pay', (route) => {
     posted = route.request().postDataJSON();
-    return route.fulfill({ status: 204 });
+    return route.abort('aborted'); // The page stays. After a 204, Playwright would keep waiting for the navigation.
   }, { times: 1 });
   const cart = tab.locator('cartd-cart');
   let screen;
