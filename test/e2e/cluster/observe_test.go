@@ -124,6 +124,9 @@ func TestTrace(t *testing.T) {
 		if above == nil && parent != caller {
 			t.Errorf("span %s has no parent; spans: %v", s.Name, names)
 		}
+		if s.Name == "INSERT" && above.GetName() == "INSERT" {
+			continue // a connection prepares the statement at its first use, in a span of the same name
+		}
 		if want := map[string]string{"await durability": request, "commit": "await durability", "INSERT": "commit"}[s.Name]; want != "" && above.GetName() != want {
 			t.Errorf("span %s has parent %q, want %s", s.Name, above.GetName(), want)
 		}
