@@ -126,7 +126,7 @@ func onLongCheckouts() []growing {
 				s.call("POST", path+"/settle", "{}", c.As...)
 			}
 		}},
-		{"failed-payments", "attempts", 10, 4, func(s *growthShop, size int) func() {
+		{"failed-payments", "attempts", 5, 8, func(s *growthShop, size int) func() {
 			path := s.open(s.guestWith(3))
 			return func() {
 				for attempt := range size {
@@ -192,14 +192,14 @@ func onManyCarts() []growing {
 		list("list-carts-by-email", "&email="+sharedEmail),
 		ofCarts("backup-and-restore", func(s *growthShop, _ int) func() {
 			return func() {
+				if s.database != nil { // pg_dump makes its backups, and the source of a restore is a database
+					s.command("restore", s.database.URL, "--database-url", pgtest.New(s.b))
+					return
+				}
+
 				backup := filepath.Join(s.b.TempDir(), "backup")
 				s.command(append([]string{"backup", backup}, s.store...)...)
-
-				target := []string{"--data-dir", s.b.TempDir()}
-				if s.database != nil {
-					target = []string{"--database-url", pgtest.New(s.b)}
-				}
-				s.command(append([]string{"restore", backup}, target...)...)
+				s.command("restore", backup, "--data-dir", s.b.TempDir())
 			}
 		}),
 	}
