@@ -18,6 +18,15 @@ const selectVisitors = `SELECT coalesce(string_agg(DISTINCT rolname::TEXT, ', ')
 	WHERE visitors.oid <> relowner AND has_schema_privilege(visitors.oid, relnamespace, 'USAGE')
 		AND has_table_privilege(visitors.oid, unguarded.oid, 'SELECT, INSERT, UPDATE, DELETE')`
 
+// selectLastingVisitors yields those of them that selectClosing would not stop: the current role does not own the table, or the
+// visitor inherits a privilege from a role that is no visitor.
+const selectLastingVisitors = selectVisitors + ` AND (NOT pg_has_role(relowner, 'USAGE') OR EXISTS (
+	SELECT 1 FROM (
+		SELECT grantee FROM aclexplode(relacl) WHERE grantee <> 0 AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+		UNION VALUES (relowner), (to_regrole('pg_read_all_data')::OID), (to_regrole('pg_write_all_data')::OID)
+	) AS holders
+	WHERE grantee NOT IN (SELECT oid FROM visitors) AND pg_has_role(visitors.oid, grantee, 'USAGE')))`
+
 // selectClosing yields the statements that take the tables from the visitors, as far as the current role may. The nodes' role
 // may have its privileges only by inheritance. So those of PUBLIC pass to the other roles, and those of a visitor to its members
 // that can log in. Its other members may be further roles of the API.
@@ -71,6 +80,16 @@ func (s *Schema) CloseToDataAPI(ctx context.Context, db *sql.DB, log *slog.Logge
 			return Access{with + selectClosing}.Set(ctx, tx)
 		})
 	}
+}
+
+// OpenToDataAPI returns the roles of a data API that can use the tables and views of s in PostgreSQL, and those of them that
+// [Schema.CloseToDataAPI] could not stop as the current role. Each list is separated by commas. It changes nothing.
+func (s *Schema) OpenToDataAPI(ctx context.Context, db *sql.DB) (roles, lasting string, _ error) {
+	query := s.withUnguarded() + "SELECT (" + selectVisitors + "), (" + selectLastingVisitors + ")"
+	if err := db.QueryRowContext(ctx, query).Scan(&roles, &lasting); err != nil && !isUnsupported(err) {
+		return "", "", fmt.Errorf("read the privileges of the tables: %w", err)
+	}
+	return roles, lasting, nil
 }
 
 // withUnguarded returns the WITH clause of the queries above. Views read their rows as the caller, so they count as guarded
