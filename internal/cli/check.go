@@ -32,17 +32,19 @@ func checkCommand(environ []string) *cobra.Command {
 	var shop shopCheck
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Validate the settings of serve, their files and the shop's endpoints",
+		Short: "Validate the settings of serve, their files, the databases and the shop's endpoints",
 		Long: "Validate the flags and variables of serve, and read the files that they name. Exit with 0 if they are valid, or with\n" +
 			"2 and the error that serve would print.\n\n" +
+			"Connect to --" + databaseURLFlag + " and --" + ledgerURLFlag + ", if they are set. Exit with 2 if a node would refuse the server's\n" +
+			"certificate, or needs TLS that the server lacks. A database that is down or rejects the login is only listed as not tested.\n\n" +
 			"Then send one sample request each to --" + catalogURLFlag + ", --" + quoteURLFlag + " and --" + paymentURLFlag + ", if they are set, " +
 			"and print the\n" +
 			"results. Exit with 1 if a response is missing or invalid, or if the payment endpoint accepts a wrong signature.\n" +
 			"Before starting a node, use --offline: a node runs well without the shop.\n" +
 			"A sample with a sales limit is also looked up in another case, which the endpoint must not list.\n\n" +
-			"This command opens no port and changes nothing, so it can run beside a node with the same settings. It reads the\n" +
-			"stores only to compare them with what earlier nodes left in the data directory. It creates no payment and sends no\n" +
-			"webhook. Standard error lists the parts that were not tested.",
+			"This command opens no port and changes nothing, so it can run beside a node with the same settings. It creates no\n" +
+			"payment and sends no webhook. Standard error has a note for each finding that needs a look but does not stop a node,\n" +
+			"and lists the parts that were not tested.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.load(cmd, environ); err != nil {
@@ -61,7 +63,10 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := node.CheckDatabaseFingerprint(cmd.Context(), c.node()); err != nil {
 				return usageError{err}
 			}
-			printImplicitTLS(cmd.ErrOrStderr(), c.node())
+			if err := shop.checkStores(cmd.Context(), cmd.ErrOrStderr(), c.node()); err != nil {
+				return usageError{err}
+			}
+			noteDataDir(cmd.ErrOrStderr(), c.node())
 			warnAboutPayments(cmd.ErrOrStderr(), c.node())
 			if err := shop.run(cmd.Context(), cmd.OutOrStdout(), c.node()); err != nil {
 				return err
@@ -100,7 +105,7 @@ type shopCheck struct {
 }
 
 func (s *shopCheck) flags(f *pflag.FlagSet) {
-	f.BoolVar(&s.offline, "offline", false, "do not call the shop's endpoints")
+	f.BoolVar(&s.offline, "offline", false, "do not call the shop's endpoints, and do not test the databases")
 	f.StringVar(&s.sku, "sample-sku", "SAMPLE", "SKU to send to the shop's endpoints; name a real product to check its fields")
 	f.StringVar(&s.currency, "sample-currency", "EUR", "currency to send to the shop's endpoints")
 	f.StringToStringVar(&s.options, "sample-options", nil, "`options` to send to --"+catalogURLFlag+" with the SKU, such as size=42,color=red")
