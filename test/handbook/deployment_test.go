@@ -58,7 +58,7 @@ func TestClusterTakesTenCommands(t *testing.T) {
 	}
 }
 
-// checkSettings runs cartd check with the page's example settings. The command does not connect to the addresses in
+// checkSettings runs cartd check with the page's example settings. It must not connect to the addresses in
 // them.
 func checkSettings(_ *testing.T, o *handbook.Operator) {
 	o.Start("umask 077; cartd keygen > cluster.keys; cartd keygen > customer.key").Succeeds()
@@ -67,7 +67,7 @@ func checkSettings(_ *testing.T, o *handbook.Operator) {
 			name, value, _ := strings.Cut(setting, "=")
 			o.Set(name, strings.TrimPrefix(value, "/etc/cartd/"))
 		}
-		o.Start("cartd check").Succeeds()
+		o.Start("cartd check --offline").Succeeds()
 	}
 }
 
