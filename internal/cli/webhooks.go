@@ -151,6 +151,7 @@ func resendCommand(environ []string) *cobra.Command {
 			return l.ResendAll(ctx, f, time.Now())
 		},
 		oneDone: "is queued; a node with --webhook-url will send it", allDone: "webhooks queued",
+		allUsage: "select every webhook that list shows",
 	}
 	return change.command(environ, &cobra.Command{
 		Use:   "resend [ID…]",
@@ -167,6 +168,8 @@ func discardCommand(environ []string) *cobra.Command {
 			return l.DiscardAll(ctx, f)
 		},
 		oneDone: "is discarded", allDone: "webhooks discarded",
+		allUsage:    "select every webhook that list shows; those of paid orders also need --type " + string(sqlledger.Completed),
+		keepsOrders: true,
 	}
 	return change.command(environ, &cobra.Command{
 		Use:   "discard [ID…]",
@@ -180,6 +183,8 @@ type eventChange struct {
 	one              func(context.Context, *sqlledger.Ledger, string) error
 	all              func(context.Context, *sqlledger.Ledger, sqlledger.EventFilter) (int, error)
 	oneDone, allDone string // success messages of one and all
+	allUsage         string // help text of --all
+	keepsOrders      bool   // --all leaves out checkout.completed, unless --type names it
 
 	selectAll bool
 	filter    sqlledger.EventFilter
@@ -187,7 +192,7 @@ type eventChange struct {
 
 func (c *eventChange) command(environ []string, cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
-	f.BoolVar(&c.selectAll, "all", false, "select every webhook that list shows")
+	f.BoolVar(&c.selectAll, "all", false, c.allUsage)
 	f.BoolVar(&c.filter.GivenUp, "given-up", false, "with --all, only webhooks that are no longer retried")
 	f.StringVar((*string)(&c.filter.Type), "type", "", "with --all, only webhooks of this type, such as cart.abandoned")
 	f.VisitAll(program.NoVariable)
@@ -209,9 +214,7 @@ func (c *eventChange) check(ids []string) error {
 
 func (c *eventChange) run(cmd *cobra.Command, l *sqlledger.Ledger, ids []string) error {
 	if len(ids) == 0 {
-		n, err := c.all(cmd.Context(), l, c.filter)
-		fmt.Fprintf(cmd.OutOrStdout(), "%s: %d\n", c.allDone, n)
-		return err
+		return c.runOnAll(cmd, l)
 	}
 	var unknown []string
 	for _, id := range ids {
@@ -226,6 +229,33 @@ func (c *eventChange) run(cmd *cobra.Command, l *sqlledger.Ledger, ids []string)
 	}
 	if len(unknown) > 0 {
 		return fmt.Errorf("%w: %s", sqlledger.ErrNoEvent, strings.Join(unknown, ", "))
+	}
+	return nil
+}
+
+func (c *eventChange) runOnAll(cmd *cobra.Command, l *sqlledger.Ledger) error {
+	filter := c.filter
+	if c.keepsOrders && filter.Type == "" {
+		filter.Except = sqlledger.Completed
+	}
+	n, err := c.all(cmd.Context(), l, filter)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s: %d\n", c.allDone, n)
+	if err != nil || filter.Except == "" {
+		return err
+	}
+	return reportKeptOrders(cmd, l, sqlledger.EventFilter{Type: filter.Except, GivenUp: filter.GivenUp})
+}
+
+// reportKeptOrders prints the number of webhooks that kept selects, if there are any, and how to get rid of them.
+func reportKeptOrders(cmd *cobra.Command, l *sqlledger.Ledger, kept sqlledger.EventFilter) error {
+	events, err := l.Undelivered(cmd.Context())
+	if err != nil {
+		return fmt.Errorf("count the webhooks of paid orders: %w", err)
+	}
+	events = slices.DeleteFunc(events, func(e sqlledger.Event) bool { return !kept.Matches(e) })
+	if len(events) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "webhooks of paid orders kept: %d; your shop may not have these orders, so send them with "+
+			"cartd webhooks resend --all; to discard them too, add --type %s\n", len(events), kept.Type)
 	}
 	return nil
 }

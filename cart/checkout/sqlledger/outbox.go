@@ -167,7 +167,15 @@ func (l *Ledger) Discard(ctx context.Context, id string) error {
 // EventFilter selects undelivered events. The zero EventFilter selects all.
 type EventFilter struct {
 	Type    EventType // empty matches all types
+	Except  EventType // a type that never matches
 	GivenUp bool      // only events that are no longer retried
+}
+
+// Matches reports whether f selects e.
+func (f EventFilter) Matches(e Event) bool {
+	typeMatches := f.Type == "" || f.Type == e.Type
+	stateMatches := !f.GivenUp || e.Due.IsZero()
+	return typeMatches && stateMatches && e.Type != f.Except
 }
 
 // ResendAll is Resend for the events that f selects. It returns their number.
@@ -185,10 +193,7 @@ func (l *Ledger) changeEvents(ctx context.Context, f EventFilter, now time.Time,
 	err = l.scan(ctx, outboxTable.with(eventColumns), func(page [][]any) error {
 		var t Transaction
 		for _, r := range page {
-			e := asEvent(r)
-			typeMatches := f.Type == "" || f.Type == e.Type
-			stateMatches := !f.GivenUp || e.Due.IsZero()
-			if typeMatches && stateMatches {
+			if f.Matches(asEvent(r)) {
 				t.add(Args{"subject": r[0], "type": r[1], "now": millis(now)}, statement+thisEvent+" RETURNING subject")
 			}
 		}
