@@ -157,6 +157,7 @@ func restoreCommand(environ []string) *cobra.Command {
 				}
 			}
 			into := p.target()
+			into.IsDefaultDir = !cmd.Flags().Changed(dataDirFlag)
 			var err error
 			into.CustomerKey, err = p.inlineCustomerKey()
 			if err != nil {
@@ -167,6 +168,9 @@ func restoreCommand(environ []string) *cobra.Command {
 			}
 			if p.databaseURL == "" {
 				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
+			}
+			if into.IsAccidental() {
+				defer warnIfStoreWasCreated(cmd.ErrOrStderr(), p.dataDir)
 			}
 			log := commandLogger(cmd)
 			defer limitHeapForCopying()()
@@ -181,6 +185,14 @@ func restoreCommand(environ []string) *cobra.Command {
 	program.NoVariable(cmd.Flags().Lookup("ledger-only"))
 	p.customerKey.flags(cmd.Flags(), customerKeyFlag, "the nodes' customer key; if the file is missing, the backup's key is written to it")
 	return cmd
+}
+
+// warnIfStoreWasCreated prints a warning if the default directory dir, which had no store before the restore, has one now.
+func warnIfStoreWasCreated(w io.Writer, dir string) {
+	if sqlite.Exists(dir) {
+		fmt.Fprintf(w, "warning: no store was named, so the restore created one in %s; if your nodes use another store, "+
+			"delete this one, and repeat the restore with their CARTD_DATABASE_URL or --data-dir\n", dir)
+	}
 }
 
 // warnIfOwnedByRoot prints a warning if the process runs as root and dir belongs to root. A node that runs as another

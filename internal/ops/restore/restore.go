@@ -24,7 +24,11 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if spill.Is(from) {
 		return restoreUnsaved(ctx, from, into, out, log)
 	}
-	if into.LedgerOnly || into.hasOnlyLedger(ctx, from) {
+	ledgerOnly := into.LedgerOnly || into.hasOnlyLedger(ctx, from)
+	if err := into.checkNamed(from, ledgerOnly); err != nil {
+		return err
+	}
+	if ledgerOnly {
 		return restoreLedgerOnly(ctx, from, into, out, log)
 	}
 	source, name, err := openBackup(ctx, from, log)

@@ -16,6 +16,7 @@ import (
 // Target is the destination of a restore: the database if DatabaseURL is set, and otherwise the data directory.
 type Target struct {
 	DataDir        string
+	IsDefaultDir   bool   // no setting has named DataDir
 	DatabaseURL    string // contains a password, so it must never be printed
 	FsyncElsewhere bool   // accept a server that runs with fsync=off
 
@@ -26,6 +27,23 @@ type Target struct {
 	CustomerKey *rules.CustomerKey // used instead of CustomerKeyFile, if not nil
 
 	DatabaseURLFile, LedgerURLFile string // the files that the URLs were read from, if any
+}
+
+// IsAccidental reports whether a restore would create a store that no setting has named. The usual cause is that
+// CARTD_DATABASE_URL was not exported.
+func (t Target) IsAccidental() bool {
+	return t.IsDefaultDir && t.DatabaseURL == "" && !sqlite.Exists(t.DataDir)
+}
+
+// checkNamed returns an error if a database would be restored into an accidental store, because operators delete such a source
+// after a successful restore. A backup file is allowed: that is how a node with default settings moves to another machine.
+func (t Target) checkNamed(from string, ledgerOnly bool) error {
+	usesOnlyLedgerURL := ledgerOnly && t.LedgerURL != ""
+	if !isDatabaseURL(from) || usesOnlyLedgerURL || !t.IsAccidental() {
+		return nil
+	}
+	return fmt.Errorf("nothing was restored, because no setting names the target and %s has no store; "+
+		"export the nodes' CARTD_DATABASE_URL, or to create a SQLite store, add --data-dir %[1]s", t.DataDir)
 }
 
 // openStore is the source or the target of a restore, with the concrete store that it is.
