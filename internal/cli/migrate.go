@@ -71,13 +71,23 @@ func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 		if err == nil {
 			carts.schemas = append(carts.schemas, additions.Ledger)
 		}
-		return errors.Join(err, carts.write(cmd, files.database))
+		return errors.Join(err, carts.write(cmd, files.database), checkClosed(carts.Migration, m))
 	}
 	if err != nil {
 		return err
 	}
 	ledger := migrationReport{Migration: m, url: ledgerURL, subject: "the schema of the ledger", schemas: []*additions.Schema{additions.Ledger}}
-	return ledger.write(cmd, o.URLFile)
+	return errors.Join(ledger.write(cmd, o.URLFile), checkClosed(carts.Migration, m))
+}
+
+// checkClosed returns an error if a data API can still use the tables of the carts or the ledger. The log has the roles of each.
+func checkClosed(carts, ledger additions.Migration) error {
+	roles := cmp.Or(carts.OpenTo, ledger.OpenTo)
+	if roles == "" {
+		return nil
+	}
+	return fmt.Errorf("cartd's tables are still open to a data API (%s), because this role cannot revoke its privileges; "+
+		"run cartd migrate as the tables' owner, and revoke any privileges that the API's roles inherit", roles)
 }
 
 // migrationReport describes one database after its migration.

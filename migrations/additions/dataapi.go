@@ -47,9 +47,9 @@ const closeAttempts = 3
 // CloseToDataAPI revokes the privileges that the roles of a data API have on the tables and views of s in PostgreSQL. Later
 // additions copy the result. It leaves alone tables with row security, whose policies are the shop's choice.
 //
-// If the tables stay open, it only logs an error, because stopping the node would not close them. If they are not open, it
-// neither writes nor locks.
-func (s *Schema) CloseToDataAPI(ctx context.Context, db *sql.DB, log *slog.Logger) error {
+// If the tables stay open, it logs an error and returns the roles in openTo. It does not fail, because stopping the node would not
+// close them. If they are not open, it neither writes nor locks.
+func (s *Schema) CloseToDataAPI(ctx context.Context, db *sql.DB, log *slog.Logger) (openTo string, _ error) {
 	with := s.withUnguarded()
 	var closing string // the roles of the latest attempt
 	var failure error
@@ -58,18 +58,18 @@ func (s *Schema) CloseToDataAPI(ctx context.Context, db *sql.DB, log *slog.Logge
 		err := db.QueryRowContext(ctx, with+selectVisitors).Scan(&roles)
 		switch {
 		case isUnsupported(err):
-			return nil
+			return "", nil
 		case err != nil:
-			return fmt.Errorf("read the privileges of the tables: %w", err)
+			return "", fmt.Errorf("read the privileges of the tables: %w", err)
 		case roles == "":
 			if closing != "" {
 				log.Info("revoked the privileges of a data API's roles on cartd's tables", "roles", closing)
 			}
-			return nil
+			return "", nil
 		case attempt == closeAttempts:
 			log.Error("a data API can use cartd's tables, which exposes shoppers' data; run cartd migrate as their owner, "+
 				"and revoke any privileges that these roles inherit", "roles", roles, "error", failure)
-			return nil
+			return roles, nil
 		}
 
 		closing = roles

@@ -40,7 +40,8 @@ func IsMisconfigured(err error) bool {
 
 // Migration is the result of [MigrateNumbered].
 type Migration struct {
-	From, To int64 // schema versions
+	From, To int64  // schema versions
+	OpenTo   string // the roles of a data API that can still use the tables, separated by commas
 }
 
 // MigrateNumbered applies goose migrations, and records them in the table named by versions. It then closes the tables to a
@@ -128,7 +129,8 @@ func MigrateNumbered(ctx context.Context, src *pg.Source, schema fs.FS, versions
 	if ofCarts {
 		tables = Carts
 	}
-	return m, tables.CloseToDataAPI(ctx, db, opts.Logger)
+	m.OpenTo, err = tables.CloseToDataAPI(ctx, db, opts.Logger)
+	return m, err
 }
 
 // versionStore is goose's version table. goose inserts a version in the transaction of its migration, so the access to the

@@ -82,3 +82,38 @@ func TestMigrateReportsCartsIfLedgerFails(t *testing.T) {
 	harness.NoError(t, pgtest.Exec(server.URL, "CREATE TABLE cartd_ledger_offers ()"))
 	wantMigration(t, "--database-url", server.URL, 1, "the schema went from version 0 to 1\n", "ledger: migrate")
 }
+
+// TestMigrateFailsIfTablesStayOpen checks the exit code in databases whose server has a role of a data API.
+func TestMigrateFailsIfTablesStayOpen(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	harness.NoError(t, pgtest.Exec(server.URL, "CREATE ROLE anon; CREATE ROLE visitors ROLE anon; CREATE ROLE shop LOGIN"))
+
+	for name, test := range map[string]struct {
+		statements, role string
+		code             int
+	}{
+		"not_the_owner":    {"GRANT SELECT ON carts TO anon", "shop", 1},
+		"inherited_carts":  {"GRANT SELECT ON carts TO visitors", "cartd", 1},
+		"inherited_ledger": {"GRANT SELECT ON cartd_ledger_offers TO visitors", "cartd", 1},
+		"closed_by_owner":  {"GRANT SELECT ON ALL TABLES IN SCHEMA public TO anon", "cartd", 0},
+		"row_security":     {"GRANT SELECT ON cartd_ledger_offers TO anon; ALTER TABLE cartd_ledger_offers ENABLE ROW LEVEL SECURITY", "shop", 0},
+		"table_of_shop":    {"CREATE TABLE products (); GRANT SELECT ON products TO anon", "shop", 0},
+		"unserved_schema":  {"GRANT SELECT ON carts TO anon; REVOKE USAGE ON SCHEMA public FROM PUBLIC", "shop", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url := server.Database(t, name)
+			wantMigration(t, "--database-url", url, 0, "went from version 0 to 1")
+			harness.NoError(t, pgtest.Exec(url, "GRANT USAGE ON SCHEMA public TO shop; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;"+test.statements))
+			url = strings.Replace(url, "cartd@", test.role+"@", 1)
+
+			for _, args := range [][]string{{"migrate", "--database-url", url}, {"migrate", "--database-url", url, "--ledger-url", url}} {
+				code, stdout, stderr := harness.Cartd(t, args...)
+				namesRole := strings.Contains(stderr, "still open to a data API (anon)")
+				if code != test.code || namesRole != (test.code == 1) || !strings.Contains(stdout, "up to date") {
+					t.Errorf("got exit code %d, want %d:\n%s%s", code, test.code, stdout, stderr)
+				}
+			}
+		})
+	}
+}
