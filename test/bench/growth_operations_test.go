@@ -172,7 +172,7 @@ const sharedEmail = "orders@company.example"
 
 func onManyCarts() []growing {
 	ofCarts := func(name string, prepare func(s *growthShop, size int) func()) growing {
-		return growing{name, "carts", 300, 1, func(s *growthShop, size int) func() {
+		return growing{name, "carts", 1000, 1, func(s *growthShop, size int) func() {
 			body := `{"currency":"EUR","line_items":[` + joined(5, func(i int) string { return fmt.Sprintf(`{"sku":%q}`, growthSKU(i)) }) + "]}"
 			for range size {
 				c := harness.HeldByGuest(s.call("POST", "/v1/carts", body))
@@ -190,6 +190,20 @@ func onManyCarts() []growing {
 	return []growing{
 		list("list-carts", ""),
 		list("list-carts-by-email", "&email="+sharedEmail),
+		ofCarts("audit", func(s *growthShop, _ int) func() {
+			return func() {
+				s.command("audit", "--wait", "--rate", "1000000", "--admin", strings.TrimPrefix(s.node.Admin, "http://"))
+			}
+		}),
+		ofCarts("vacuum", func(s *growthShop, _ int) func() {
+			if s.database != nil {
+				s.b.Skip("only for a data directory")
+			}
+			return func() {
+				s.stop()
+				s.command(append([]string{"vacuum"}, s.store...)...)
+			}
+		}),
 		ofCarts("backup-and-restore", func(s *growthShop, _ int) func() {
 			return func() {
 				if s.database != nil { // pg_dump makes its backups, and the source of a restore is a database
@@ -223,13 +237,29 @@ func onManyOrders() []growing {
 		return func(s *growthShop, _ int) { s.command(args...) }
 	}
 
+	undelivered := func(s *growthShop) harness.HeldCart {
+		if s.flags == nil {
+			s.flags = harness.ReceiveWebhooks(s.b, func(*http.Request, []byte) int { return http.StatusInternalServerError })
+			s.stop()
+			s.start()
+		}
+		return guests(s)
+	}
+
 	return []growing{
+		ofOrders("list-webhooks", undelivered, func(s *growthShop, _ int) {
+			s.command(append([]string{"webhooks", "list"}, s.store...)...)
+		}),
+		ofOrders("list-tasks", undelivered, func(s *growthShop, _ int) { s.countListed("tasks", "/v1/tasks?limit=50") }),
+		ofOrders("merge-customers", ada, func(s *growthShop, _ int) {
+			s.call("POST", harness.CustomerPath("grace")+"/merge", `{"from_customer_id":"ada"}`, s.BackEnd...)
+		}),
 		ofOrders("list-checkouts", guests, list("")),
 		ofOrders("list-checkouts-by-email", guests, list("&email="+sharedEmail)),
 		ofOrders("list-checkouts-by-customer", ada, list("&customer_id=ada")),
 		ofOrders("checkouts-as-csv", guests, command("checkouts", "list", "--csv")),
 		ofOrders("export-customer", ada, command("customers", "export", "ada")),
-		ofOrders("erase-customer", ada, command("customers", "erase", "ada", "--yes")),
+		ofOrders("erase-customer", ada, command("customers", "erase", "ada")),
 		ofOrders("export-guest", guests, command("guests", "export", sharedEmail, "--yes")),
 		ofOrders("erase-guest", guests, command("guests", "erase", sharedEmail, "--yes")),
 	}
@@ -245,6 +275,10 @@ func onManyProducts() []growing {
 
 	return []growing{
 		check("csv"), check("jsonl"), check("xml"),
+		{"list-sales-limits", "products", 20_000, 1, func(s *growthShop, size int) func() {
+			s.products = s.productsFile("csv", size)
+			return func() { s.command("holds", "list") }
+		}},
 		{"agent-search", "products", 20_000, 1, func(s *growthShop, size int) func() {
 			s.products = s.productsFile("csv", size)
 			return func() { s.call("POST", agentAPI+"/catalog/search", `{"query":"mug a"}`, asAgent...) }

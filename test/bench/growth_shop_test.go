@@ -105,9 +105,14 @@ func (s *growthShop) order(c harness.HeldCart, email string) {
 	s.call("POST", s.open(c)+"/complete", "{}", s.BackEnd...)
 }
 
-// wantListed reads all pages of a list, which must have the given number of elements in its field.
 func (s *growthShop) wantListed(want int, field, path string) {
-	var got int
+	if got := s.countListed(field, path); got != want {
+		s.b.Fatalf("%s: got %d %s, want %d", path, got, field, want)
+	}
+}
+
+// countListed reads all pages of a list, and returns the number of elements in their field.
+func (s *growthShop) countListed(field, path string) (got int) {
 	for query := ""; ; {
 		var page map[string]json.RawMessage
 		harness.NoError(s.b, json.Unmarshal(s.call("GET", path+query, "", s.Office...).Body, &page))
@@ -120,12 +125,8 @@ func (s *growthShop) wantListed(want int, field, path string) {
 			harness.NoError(s.b, json.Unmarshal(next, &cursor))
 		}
 		if cursor == "" {
-			break
+			return got
 		}
 		query = "&cursor=" + url.QueryEscape(cursor)
-	}
-
-	if got != want {
-		s.b.Fatalf("%s: got %d %s, want %d", path, got, field, want)
 	}
 }
