@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,4 +77,44 @@ func TestEmailsOfOlderReleases(t *testing.T) {
 	execute(t, dir, "UPDATE carts SET state = $1, checksum = $2, labelled = $2 WHERE id = $3",
 		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])
 	wantFound(t, open(t, dir), "eve@shop.example", 1)
+}
+
+// Sorting all carts of an email address for each page would make listing them quadratic.
+func TestPageByEmailIsNotSorted(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := open(t, dir)
+	commit(t, s, newBasket().setEmail(t, "ada@shop.example"))
+	wantUnsortedPages(t, s)
+	closeStore(t, s)
+
+	// This is the index that 0.11.0 stored.
+	execute(t, dir, `DROP INDEX carts_by_email; CREATE INDEX carts_by_email ON carts (email_hash) WHERE email_hash IS NOT NULL;
+		UPDATE carts SET kind = kind`)
+	wantUnsortedPages(t, open(t, dir))
+}
+
+func wantUnsortedPages(t *testing.T, s *Store) {
+	t.Helper()
+	wantFound(t, s, "ada@shop.example", 1)
+
+	for _, order := range []string{" ORDER BY updated_at, id", " ORDER BY updated_at DESC, id DESC"} {
+		rows, err := s.readers.Query("EXPLAIN QUERY PLAN "+selectByEmail+order, 0, 0, "", 0, "", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer rows.Close()
+
+		var steps []string
+		for rows.Next() {
+			var step string
+			if err := rows.Scan(new(any), new(any), new(any), &step); err != nil {
+				t.Fatal(err)
+			}
+			steps = append(steps, step)
+		}
+		if err := rows.Err(); err != nil || len(steps) != 1 || !strings.Contains(steps[0], "updated_at") {
+			t.Errorf("got the plan %q, want one search that starts at the cursor: %v", steps, err)
+		}
+	}
 }

@@ -39,7 +39,7 @@ var (
 		checksum: "email_checksum",
 		addColumns: `ALTER TABLE carts ADD COLUMN email_hash BIGINT;
 			ALTER TABLE carts ADD COLUMN email_checksum BIGINT;`,
-		addIndexes: `CREATE INDEX IF NOT EXISTS carts_by_email ON carts (email_hash) WHERE email_hash IS NOT NULL;
+		addIndexes: `CREATE INDEX IF NOT EXISTS carts_by_email ON carts (email_hash, kind, updated_at, id) WHERE email_hash IS NOT NULL;
 			CREATE INDEX IF NOT EXISTS carts_awaiting_email ON carts (email_checksum) WHERE email_checksum IS NOT checksum;`,
 		staleIndex: "carts_awaiting_email",
 	}
@@ -125,11 +125,30 @@ func (s *Store) labelAll(ctx context.Context, part labelPart) error {
 
 // indexLabelsLocked creates any missing label indexes, which scans the whole table. The caller must hold s.roundMu.
 func (s *Store) indexLabelsLocked(ctx context.Context, part labelPart) error {
-	_, err := s.writer.conn.ExecContext(ctx, part.addIndexes)
+	var err error
+	if part == emailLabel {
+		err = s.dropUnorderedEmailIndexLocked(ctx)
+	}
+	if err == nil {
+		_, err = s.writer.conn.ExecContext(ctx, part.addIndexes)
+	}
 	if ctx.Err() != nil || isCorrupt(err) { // a read error is not fatal to the store
 		return err
 	}
 	return s.backgroundError("indexing carts", err)
+}
+
+// dropUnorderedEmailIndexLocked drops carts_by_email if it has only the hash, as in the files of releases up to 0.11.0. Its
+// replacement keeps the name, which 0.11.0 uses in its queries.
+func (s *Store) dropUnorderedEmailIndexLocked(ctx context.Context) error {
+	var columns int
+	err := s.writer.conn.QueryRowContext(ctx, "SELECT count(*) FROM pragma_index_info('carts_by_email')").Scan(&columns)
+	if err != nil || columns != 1 {
+		return err
+	}
+
+	_, err = s.writer.conn.ExecContext(ctx, "DROP INDEX carts_by_email")
+	return err
 }
 
 // labelBatchLocked labels up to labelsPerStep rows, and returns how many it labeled. The caller must hold s.roundMu.
