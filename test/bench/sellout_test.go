@@ -28,26 +28,35 @@ func BenchmarkSellOut(b *testing.B) {
 	}
 
 	builds := comparedBuilds(b)
-	ratio := measurement{name: "time of a sell-out vs. release " + builds[1].name, unit: "×", limit: 1}
-	var ofRelease []float64
-	for round := range *benchRounds {
-		var took [2]time.Duration
-		for i := range builds {
-			turn := (i + round) % len(builds)
-			took[turn] = sellOut(b, builds[turn].program)
+	res := results{baselineName: builds[1].name}
+	for _, distance := range []time.Duration{0, 40 * time.Millisecond} {
+		ratio := measurement{name: fmt.Sprintf("time of a sell-out, ledger %v away", distance), unit: "×", limit: 1}
+		var ofRelease []float64
+		for round := range *benchRounds {
+			var took [2]time.Duration
+			for i := range builds {
+				turn := (i + round) % len(builds)
+				took[turn] = sellOut(b, builds[turn].program, distance)
+			}
+			ratio.values = append(ratio.values, float64(took[0])/float64(took[1]))
+			ofRelease = append(ofRelease, took[1].Seconds())
 		}
-		ratio.values = append(ratio.values, float64(took[0])/float64(took[1]))
-		ofRelease = append(ofRelease, took[1].Seconds())
-	}
 
-	ratio.baseline = harness.SpreadOf(ofRelease).Text(" s")
-	(&results{baselineName: builds[1].name, measurements: []measurement{ratio}}).print()
+		ratio.baseline = harness.SpreadOf(ofRelease).Text(" s")
+		res.measurements = append(res.measurements, ratio)
+	}
+	res.print()
 }
 
 // sellOut lets all buyers open a checkout and pay at once, and returns when each has an order or a refusal.
-func sellOut(b *testing.B, program string) time.Duration {
+func sellOut(b *testing.B, program string, distance time.Duration) time.Duration {
 	database := pgtest.Start(b)
 	defer database.Kill(b)
+	ledger := database.URL
+	if distance > 0 {
+		ledger = (&delayProxy{b, "127.0.0.1", distance / 2, new(delayErrors)}).openDatabase(database)
+	}
+
 	endpoint := harness.StartPaymentEndpoint(b)
 	endpoint.Report("status", "paid")
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
@@ -55,7 +64,8 @@ func sellOut(b *testing.B, program string) time.Duration {
 
 	products := filetest.New(b, fmt.Sprintf("sku,title,price,currency,sales_limit\nSHOE,Shoe,90.00,EUR,%d\n", sellOutUnits))
 	args := slices.Concat(harness.ServeArgs(), harness.NewMerchant(b).Args(), endpoint.Args(), []string{
-		"--database-url", database.URL, "--products", products, "--products-stock", "--webhook-url", receiver.URL, "--ledger-timeout", "10s",
+		"--database-url", database.URL, "--ledger-url", ledger,
+		"--products", products, "--products-stock", "--webhook-url", receiver.URL, "--ledger-timeout", "10s",
 	})
 	node := harness.LaunchCommand(b, exec.Command(program, args...))
 	defer node.Kill()

@@ -81,6 +81,7 @@ func (s *shopSite) startNode() {
 
 func (s *shopSite) startNodeWithCatalog() {
 	delete(s.settings, "CARTD_PRODUCTS")
+	delete(s.settings, "CARTD_PRODUCTS_STOCK") // 0.11.0 writes it, and rejects it without a file
 	s.settings["CARTD_CATALOG_URL"] = s.backEnd.url + "/catalog"
 	s.startNode()
 }
