@@ -103,6 +103,37 @@ func TestLatecomersWriteNothing(t *testing.T) {
 	n.Equal("round trips of openings and attempts", []int{opening.Trips, paying.Trips}, []int{latecomers, 2 * latecomers})
 }
 
+func TestOpeningOfASoldOutProductOnlyReads(t *testing.T) {
+	n := open(t, startServer(t).URL, Options{Tracer: costTracer{}})
+	measure := func(wanted hold.Hold) (c cost, err error) {
+		_, err = n.l.Insert(context.WithValue(t.Context(), costTracer{}, &c), holdtest.Fresh("", wanted).CheckedOpening())
+		return c, err
+	}
+	refuse := func(wanted hold.Hold) cost {
+		c, err := measure(wanted)
+		if _, refused := errors.AsType[*hold.UnavailableError](err); !refused {
+			t.Fatalf("got %v, want a refusal", err)
+		}
+		return c
+	}
+	tripsOfBuyer := func() int {
+		c, err := measure(shoe(1, 1))
+		n.Check(err)
+		return c.Trips
+	}
+
+	refuse(shoe(2, 1))
+	n.Equal("round trips after somebody wanted too many", tripsOfBuyer(), 1)
+
+	paying := n.Reserve(holdtest.Fresh("", shoe(1, 1)))
+	var check cost
+	_ = n.l.CheckHolds(context.WithValue(t.Context(), costTracer{}, &check), paying.Sale.Holds, nil)
+	n.Equal("cost of a latecomer", refuse(shoe(1, 1)), check)
+
+	n.FailPayment(paying, 1)
+	n.Equal("round trips once the product is back", []int{tripsOfBuyer(), tripsOfBuyer()}, []int{2, 1})
+}
+
 // A role without the tables behaves like an older release: it neither takes, releases nor settles holds.
 func TestNodeWithoutTheTablesForHolds(t *testing.T) {
 	pg := startServer(t)

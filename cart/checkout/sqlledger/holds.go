@@ -155,7 +155,9 @@ func (l *Ledger) addHoldCheck(ctx context.Context, t *Transaction, holds []hold.
 		}
 		var shortages []hold.Shortage
 		for _, h := range holds {
-			if usage := usages[h.Hash]; !hold.Fits(h, usage) {
+			usage := usages[h.Hash]
+			l.soldOut.note(h, usage)
+			if !hold.Fits(h, usage) {
 				shortages = append(shortages, hold.Shortage{Hold: h, Usage: usage})
 			}
 		}

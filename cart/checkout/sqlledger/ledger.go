@@ -33,6 +33,7 @@ type Ledger struct {
 	retained  *Retained
 	expected  expectation
 	senders   senderWatch
+	soldOut   soldOutKeys
 	lastAudit atomic.Pointer[auditedSales]
 }
 

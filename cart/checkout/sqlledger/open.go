@@ -92,6 +92,13 @@ func asReplay(rows [][]any) *checkout.Inserted {
 // latter case, a checkout with less than half of the new one's lifetime left gets its expiry time, unless a payment is
 // pending.
 func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
+	// The statements below would change nothing for a latecomer, but the check alone is much cheaper.
+	if l.soldOut.hasAny(o.Holds) {
+		if err := l.CheckHolds(ctx, o.Holds, o.Carts); err != nil {
+			return checkout.Inserted{}, err
+		}
+	}
+
 	now := o.Row.CreatedAt
 	args := rowArgs(o.Row, o.Digest)
 	args["now"], args["key"], args["window"] = millis(now), optional(o.Key), millis(now.Add(-checkout.KeyWindow))
