@@ -12,6 +12,10 @@ import (
 	"cartd/internal/testutil"
 )
 
+// beforeEmails removes what the releases without a search by email did not store.
+const beforeEmails = `DROP INDEX carts_by_email; DROP INDEX carts_awaiting_email;
+	ALTER TABLE carts DROP COLUMN email_hash; ALTER TABLE carts DROP COLUMN email_checksum;`
+
 func (b *basket) setEmail(t *testing.T, email string) store.Change {
 	return b.change(t, func(e crdt.Event) *crdt.Delta {
 		d := e.Touch(b.state)
@@ -66,8 +70,7 @@ func TestEmailsOfOlderReleases(t *testing.T) {
 	commit(t, s, b.setEmail(t, "ada@shop.example"))
 	commit(t, s, spread(testutil.Rand(t), *b.state, labelsPerStep, time.Hour)...)
 	closeStore(t, s)
-	execute(t, dir, `DROP INDEX carts_by_email; DROP INDEX carts_awaiting_email;
-		ALTER TABLE carts DROP COLUMN email_hash; ALTER TABLE carts DROP COLUMN email_checksum; UPDATE journal SET seq = seq`)
+	execute(t, dir, beforeEmails+"UPDATE journal SET seq = seq")
 	s = open(t, dir)
 	wantFound(t, s, "ada@shop.example", labelsPerStep+1)
 	closeStore(t, s)

@@ -14,7 +14,7 @@ import (
 )
 
 // beforeLabels reverts the table to 0.1.0's schema.
-const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
+const beforeLabels = beforeEmails + `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
 	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
 
 // spread returns n new carts whose update times are randomly distributed over span.
