@@ -392,7 +392,19 @@ func (m *model) record(o order, result payment.Result, err error) {
 		m.confirmed[o.id] = m.confirmed[o.id] || result.Outcome == payment.Completed
 	case rejection != nil && slices.Contains(expected, rejection.Reason):
 		m.outcomes[string(rejection.Reason)]++
+	case errors.Is(err, checkout.ErrCheckoutErased) && m.hasPaymentLocked(o.id): // see Service.Pay
+		m.outcomes["refused replacement"]++
 	default:
 		m.violatedLocked("response", "checkout %s got the error %v", o.id, err)
 	}
+}
+
+// hasPaymentLocked reports whether cartd has asked the endpoint to create a payment for the checkout.
+func (m *model) hasPaymentLocked(id checkout.ID) bool {
+	for attempt, h := range m.attempts {
+		if attempt.checkout == id && h.creates > 0 {
+			return true
+		}
+	}
+	return false
 }
