@@ -119,8 +119,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	case err != nil:
 		return err
 	}
-	pages := web.Options{Demo: true, Prices: true, SampleShop: true, BackOffice: true}
-	server := serveDemo(listener, c.hosts.Only(cluster.Handler(pages)), log)
+
 	if cluster.Ready(cmd.Context()) == nil {
 		url := "http://" + listener.Addr().String()
 		demoBanner(cmd.OutOrStdout(), c, cluster, url, file.Name(), time.Since(began))
@@ -130,7 +129,12 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 			}
 		}
 	}
+
+	// Connections wait in the listener's queue until now, so a script that gets a response also finds the banner's addresses.
+	pages := web.Options{Demo: true, Prices: true, SampleShop: true, BackOffice: true}
+	server := serveDemo(listener, c.hosts.Only(cluster.Handler(pages)), log)
 	<-cmd.Context().Done()
+
 	err = server.stop()
 	audit, cancel := context.WithTimeout(context.Background(), demoAuditTimeout)
 	defer cancel()

@@ -3,14 +3,49 @@
 package demo
 
 import (
+	"context"
+	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
+	"cartd/internal/cli"
 	"cartd/test/internal/harness"
 )
+
+// TestBannerPrecedesTheFirstResponse acts as a script that waits for the demo's port, and then reads the addresses.
+func TestBannerPrecedesTheFirstResponse(t *testing.T) {
+	t.Parallel()
+	address := harness.FreeAddress(t)
+	_, port, err := net.SplitHostPort(address)
+	harness.NoError(t, err)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+
+	out := new(harness.LogBuffer)
+	running.Go(func() {
+		cli.Run(ctx, []string{"demo", "--port", port, "--regions", "eu,us", "--no-load"}, os.Environ(), out, out)
+	})
+
+	harness.Await(t, "the demo responds", func() bool {
+		response, err := http.Get("http://" + address + "/demo/state")
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
+	})
+	if output := out.String(); !strings.Contains(output, "API in eu") {
+		t.Errorf("got the output %q at the first response, want the banner", output)
+	}
+}
 
 // TestBannerLeadsToTheAPI checks that cartload verify works with the addresses in the banner.
 func TestBannerLeadsToTheAPI(t *testing.T) {
