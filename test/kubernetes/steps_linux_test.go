@@ -25,6 +25,15 @@ func (s *shop) installPrevious() {
 	s.shoppers = newShoppers(s.t, s.apiKey())
 	s.findService()
 	s.runUnderLoad(step{name: "install", run: (*shop).changeProductsAndKeys, verifies: true})
+	s.checkWithImage(strings.TrimPrefix(imageTag.FindString(s.Section("Install").Block("image:")), "tag: "))
+}
+
+// checkWithImage runs the check of the release with the given tag beside a node of another release.
+func (s *shop) checkWithImage(tag string) {
+	s.Set("IMAGE", "registry.shop.example/cartd:"+tag)
+	if output := s.Section("Run another release's check").Run("ephemeralContainers"); !strings.Contains(output, "exit code 0") {
+		s.t.Errorf("cartd check of %s: got this output, want exit code 0:\n%s", tag, output)
+	}
 }
 
 // changeProductsAndKeys adds a product and an API key, which must reach the pods without a restart.
@@ -59,6 +68,7 @@ func (s *shop) checkUpgradedNodes() {
 	manual := s.Section("Check the nodes")
 	manual.Run("cartd status")
 	manual.Run("cartd check")
+	s.checkWithImage("v" + released.Latest().Version)
 }
 
 // replacePods deletes one pod, and evicts another. The disruption budget must protect the remaining two.

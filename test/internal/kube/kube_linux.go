@@ -23,7 +23,9 @@ import (
 const ServiceNetwork = "10.96.0.0/24"
 
 // SectionsWithPods are the sections of docs/kubernetes.md whose commands need running pods. Only test/kubernetes runs them.
-var SectionsWithPods = []string{"Check the nodes", "Change the products or a Secret", "Delete a removed pod's volume"}
+var SectionsWithPods = []string{
+	"Check the nodes", "Run another release's check", "Change the products or a Secret", "Delete a removed pod's volume",
+}
 
 // APIServer is a Kubernetes API server without controllers or nodes.
 type APIServer struct {
