@@ -138,6 +138,7 @@ func figures(t *testing.T) []figure {
 		{"A node notices within about {30 s}", "cart/postgres", "labelEvery"},
 		{"comes back within about {30 s}", "cart/postgres", "labelEvery"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"Wait {30 s} after the last restart", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "slowRequest"},
 		{"origin at most once {a minute}", "api", "warnEvery"},
 		{"most one warning {a minute}", "internal/node/tracing", "lossLogEvery"},
