@@ -215,14 +215,16 @@ func TestEstimatesOfMemory(t *testing.T) {
 	}
 	one := func(c rules.Command) Request { return Request{Steps: []rules.Step{{Command: c}}} }
 	long := func(n, i int) *string { return new(strings.Repeat("x", n-8) + fmt.Sprintf("%08d", i)) }
+
+	// The process can allocate about 40 KB for itself at any time, so each case needs enough carts to dwarf that.
 	for _, tc := range []struct {
 		name     string
 		carts    int
 		requests func(i int) []Request
 	}{
 		{"empty", 2000, each(0, nil)},
-		{"five lines", underRace(500, 2000), func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
-		{"many adds", underRace(125, 500), each(100, func(int, int) Request { return one(addN("A", 1)) })},
+		{"five lines", 2000, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
+		{"many adds", 1000, each(100, func(int, int) Request { return one(addN("A", 1)) })},
 		{"many keyed adds", underRace(50, 200), each(100, func(_, k int) Request {
 			return Request{Key: fmt.Sprint(k), Steps: []rules.Step{{Command: addN("A", 1)}}}
 		})},
