@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"html/template"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -43,32 +44,56 @@ type site struct {
 	index  *template.Template
 }
 
+// demoStyles lists the parts of /demo.css, in the order of the cascade. One response compresses better than eight, and
+// the page cannot paint until it has them all.
+var demoStyles = []string{
+	"/views/shop.css", "/shop/timeline.css", "/shop/why.css", "/views/race.css",
+	"/views/map.css", "/views/write.css", "/views/load.css", "/views/tour.css",
+}
+
 // Each site is hashed and compressed on first use.
 var (
-	embedded = sync.OnceValue(func() *site { return load("static", "/ui/") })
-	docs     = sync.OnceValue(func() *site { return load("docs", "/docs/") })
+	embedded = sync.OnceValue(loadStatic)
+	docs     = sync.OnceValue(func() *site { return load("docs", "/docs/", nil) })
 )
 
-// load builds the site for an embedded directory, with its assets under the given URL prefix.
-func load(folder, prefix string) *site {
+func loadStatic() *site {
+	return load("static", "/ui/", map[string][]string{"/demo.css": demoStyles})
+}
+
+// load builds the site for an embedded directory, with its assets under the given URL prefix. Each entry of joined
+// adds an asset that is the concatenation of the listed ones.
+func load(folder, prefix string, joined map[string][]string) *site {
 	served := make(map[string]*content)
 	hash := sha256.New()
-	err := fs.WalkDir(files, folder, func(name string, _ fs.DirEntry, err error) error {
-		contentType := contentTypes[path.Ext(name)]
-		if err != nil || contentType == "" {
-			return err
-		}
-		text, err := files.ReadFile(name)
-		served[strings.TrimPrefix(name, folder)] = newContent(contentType, text)
+	add := func(name string, text []byte) {
+		served[name] = newContent(contentTypes[path.Ext(name)], text)
 		hash.Write([]byte(name))
 		hash.Write([]byte{0})
 		hash.Write(text)
 		hash.Write([]byte{0})
+	}
+
+	err := fs.WalkDir(files, folder, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || contentTypes[path.Ext(name)] == "" {
+			return err
+		}
+		text, err := files.ReadFile(name)
+		add(strings.TrimPrefix(name, folder), text)
 		return err
 	})
 	if err != nil {
 		panic(err) // reading embedded files cannot fail
 	}
+
+	for _, name := range slices.Sorted(maps.Keys(joined)) {
+		var text []byte
+		for _, part := range joined[name] {
+			text = append(text, served[part].plain...)
+		}
+		add(name, text)
+	}
+
 	s := &site{
 		assets: make(map[string]*content, len(served)),
 		base:   prefix + hex.EncodeToString(hash.Sum(nil)[:8]),

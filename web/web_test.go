@@ -173,6 +173,29 @@ func TestAssetsAreServed(t *testing.T) {
 	}
 }
 
+// The demo's first view has a budget of 140 kB, which test/browser measures. Responses of the API need up to 20 kB of
+// it, depending on their timing.
+func TestDemoAssetsLeaveRoomForResponses(t *testing.T) {
+	const headerSize = 300 // what browsers count for each response
+	handler := Handler(Options{Demo: true}, fallback)
+	page := get(t, handler, "GET", "/").Body.String()
+	links := regexp.MustCompile(`href="(/ui/[^"]+)"`).FindAllStringSubmatch(page, -1)
+	if len(links) == 0 {
+		t.Fatalf("the page links to no asset:\n%s", page)
+	}
+
+	size := headerSize + get(t, handler, "GET", "/", "Accept-Encoding: gzip").Body.Len()
+	for _, link := range links {
+		res := get(t, handler, "GET", link[1], "Accept-Encoding: gzip")
+		expect(t, res, http.StatusOK, nil)
+		size += headerSize + res.Body.Len()
+	}
+
+	if size >= 120_000 {
+		t.Errorf("the page and its assets have %d bytes, want less than 120,000", size)
+	}
+}
+
 // TestImportsResolve checks that every import is a relative path to a served file.
 func TestImportsResolve(t *testing.T) {
 	imported := regexp.MustCompile(`\b(?:(?:import|export)[\s\w$,{}*]*\bfrom|import\s*\(?)\s*["']([^"'\n]+)["']`)
@@ -217,6 +240,6 @@ func TestPagesFollowContentSecurityPolicy(t *testing.T) {
 
 func BenchmarkEmbedded(b *testing.B) {
 	for b.Loop() {
-		load("static", "/ui/")
+		loadStatic()
 	}
 }
