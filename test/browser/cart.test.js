@@ -289,8 +289,14 @@ inBrowser('an add that was shown survives leaving the page on a busy machine', d
   await devTools.send('Emulation.setCPUThrottlingRate', { rate: 4 });
   await page.evaluate(async () => {
     const [add, count] = Array.from(document.querySelectorAll('cartd-add, cartd-count'), (element) => element.shadowRoot);
-    const leaveIfShown = () => (add.querySelector('[data-added]') || !count.querySelector('[data-empty]')) && location.assign('/cart.html');
-    for (const root of [add, count]) new MutationObserver(leaveIfShown).observe(root, { subtree: true, attributes: true });
+    const observer = new MutationObserver(() => {
+      const isShown = add.querySelector('[data-added]') || !count.querySelector('[data-empty]');
+      if (!isShown) return;
+
+      observer.disconnect(); // A second navigation would abort the first.
+      location.assign('/cart.html');
+    });
+    for (const root of [add, count]) observer.observe(root, { subtree: true, attributes: true });
 
     // A transaction keeps the client's write waiting for a while.
     const { target } = await new Promise((resolve) => (indexedDB.open('keyval-store').onsuccess = resolve));
