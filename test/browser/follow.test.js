@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { checkAccessibility, eventually, inBrowser, tabTo } from './harness.js';
-import { cutOff, expectInViewport, expectQuantityEverywhere, expectText, open, press, region } from './shop.js';
+import { cutOff, demoState, expectInViewport, expectQuantityEverywhere, expectText, open, press, region } from './shop.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -19,19 +19,10 @@ const expected = /\b503\b/;
 const steps = (/** @type {Page} */ page) => page.getByRole('region', { name: 'Steps' });
 const openSteps = (/** @type {Page} */ page) => steps(page).locator('li.open');
 const copiesOnMap = (/** @type {Page} */ page) => page.locator('[data-copy]').evaluateAll((marks) => marks.map((mark) => mark.getAttribute('data-copy')));
-const demoState = async (/** @type {Page} */ page) => (await page.request.get('/demo/state')).json();
 
 /** Runs a command that the page or the demo has shown, and returns its output. */
 const shell = (/** @type {string} */ command) =>
   execFileSync('sh', ['-c', command], { env: { ...process.env, PATH: `${process.env.PSQL_DIR}:${process.env.PATH}` }, encoding: 'utf8' }).trim();
-
-/** Starts all nodes, and opens the shop. */
-async function openHealthy(/** @type {Page} */ page) {
-  assert.ok((await page.request.post('/demo/heal')).ok());
-  for (const { name } of (await demoState(page)).nodes) assert.ok((await page.request.patch(`/demo/nodes/${name}`, { data: { state: 'running' } })).ok());
-  await eventually(async () => assert.ok((await demoState(page)).nodes.every((/** @type {any} */ node) => node.ready)), 60_000);
-  await open(page);
-}
 
 /**
  * Reports whether the page's write waited for its peer long enough to be hedged, as it can on a busy machine. A hedge races
@@ -46,7 +37,7 @@ async function mayBeHedged(/** @type {Page} */ page) {
 }
 
 inBrowser('a write can be followed to every store with only a keyboard', { ...desktop, reducedMotion: 'reduce' }, async (page) => {
-  await openHealthy(page);
+  await open(page);
   assert.equal(await page.getByRole('link', { name: 'Follow the write' }).count(), 0);
   await press(page, 'Europe', 'Add Headphones');
   await expectQuantityEverywhere(page, 'Headphones', 1);
@@ -93,7 +84,7 @@ inBrowser('a write can be followed to every store with only a keyboard', { ...de
 });
 
 inBrowser('behind a cut link, steps stay open until they happen', phone, async (page) => {
-  await openHealthy(page);
+  await open(page);
   await cutOff(page, 'Europe');
   await press(page, 'Europe', 'Add Headphones');
   await region(page, 'Europe').getByRole('link', { name: 'Follow the write' }).click();
@@ -121,7 +112,7 @@ const advance = (/** @type {Page} */ page, /** @type {string} */ name) => guide(
 
 // On PostgreSQL, the regions catch up through their databases.
 inBrowser('the guide leads from the merge to the experiment', desktop, async (page) => {
-  await openHealthy(page);
+  await open(page);
   const first = page.getByRole('group', { name: 'The first minute' });
   await first.getByRole('button', { name: 'Cut Europe off' }).click();
 
@@ -139,7 +130,7 @@ inBrowser('the guide leads from the merge to the experiment', desktop, async (pa
 });
 
 async function startExperiment(/** @type {Page} */ page) {
-  await openHealthy(page);
+  await open(page);
   await page.getByRole('link', { name: 'Map' }).click();
   await page.getByRole('button', { name: 'Try to lose a write' }).click();
 }
@@ -205,7 +196,7 @@ for (const [screen, options] of Object.entries({ desktop, phone })) {
 
 if (onPostgreSQL) {
   inBrowser('the map stops a database, whose unsaved carts grow and then drain', desktop, async (page) => {
-    await openHealthy(page);
+    await open(page);
     await page.getByRole('link', { name: 'Map' }).click();
     await page.getByRole('button', { name: /^Database of Europe/ }).press('Enter');
     await page.getByRole('dialog').getByRole('button', { name: 'Stop' }).press('Enter');
@@ -220,7 +211,7 @@ if (onPostgreSQL) {
   });
 
   inBrowser('a region whose node cannot load the cart does not claim to wait for it', { ...desktop, expected }, async (page) => {
-    await openHealthy(page);
+    await open(page);
     const change = async (/** @type {string} */ path, /** @type {object} */ data) => assert.ok((await page.request.patch(`/demo/${path}`, { data })).ok());
     await change('regions/eu', { cut: true });
     await change('stores/eu', { stopped: true });
@@ -241,7 +232,7 @@ if (onPostgreSQL) {
   });
 
   inBrowser('the demo links to the API reference, whose examples use a node', desktop, async (page) => {
-    await openHealthy(page);
+    await open(page);
     await page.getByRole('link', { name: 'API reference' }).click();
     await page.locator('#operations-carts-CreateCart .opblock-summary-control').click();
 

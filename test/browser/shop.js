@@ -22,10 +22,22 @@ export const expectQuantityEverywhere = (/** @type {Page} */ page, /** @type {st
     assert.deepEqual(shown, titles.map(() => quantity), `${product} in ${titles}`);
   });
 
+export const demoState = async (/** @type {Page} */ page) => (await page.request.get('/demo/state')).json();
+
 /** Clears all faults and opens the shop. The initial cart includes two mugs. */
 export async function open(/** @type {Page} */ page) {
   assert.ok((await page.request.post('/demo/heal')).ok());
   assert.ok((await page.request.patch('/demo/shop', { data: { sale: true, down: false } })).ok());
+  for (const { name } of (await demoState(page)).nodes) {
+    assert.ok((await page.request.patch(`/demo/nodes/${name}`, { data: { state: 'running' } })).ok());
+  }
+
+  // A node that an earlier test restarted can respond with 503 until it is ready.
+  await eventually(async () => {
+    const { nodes } = await demoState(page);
+    assert.deepEqual(nodes.filter((/** @type {{ ready: boolean }} */ node) => !node.ready), []);
+  }, 60_000);
+
   await page.goto('/');
   await expectQuantityEverywhere(page, 'Enamel mug', 2);
 }
