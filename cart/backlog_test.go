@@ -88,7 +88,7 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		wantBacklog(t, s, 3, time.Minute+time.Second, 3)
 		release()
 		synctest.Sleep(time.Second)
-		synctest.Sleep(minPause + 2*flushTick) // if the stalled commit has the cart's first write, the second needs another flush
+		synctest.Sleep(roundEvery + 2*flushTick) // if the stalled commit has the cart's first write, the second needs another flush
 		wantBacklog(t, s, 0, 0, 0)
 		if stats := s.Stats(); !stats.StalledSince.IsZero() || stats.StalledBy != nil || stats.Commits.Count == 0 {
 			t.Errorf("%+v", stats)

@@ -179,7 +179,7 @@ func TestNodeThatOnlyLooksFullAcceptsEdits(t *testing.T) {
 		r := startRegion(t)
 		for range 20 {
 			create(t, r.first(), addLines(0, 20)...)
-			synctest.Sleep(2 * minPause)
+			synctest.Sleep(2 * roundEvery)
 		}
 		r.db.set(databaseDead)
 		c := create(t, r.first())

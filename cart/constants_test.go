@@ -18,11 +18,10 @@ const (
 	giveUpOnPeers = flush.GiveUpOnPeers
 	giveUpAfter   = flush.GiveUpAfter
 	flushTick     = flush.Tick
-	flushEarly    = flush.Early
 	resendAfter   = flush.ResendAfter
 	hedgeAfter    = flush.HedgeAfter
 	spreadAfter   = flush.SpreadAfter
-	minPause      = flush.MinPause
+	roundEvery    = flush.RoundEvery
 	maxPause      = flush.MaxPause
 	lossStagger   = flush.LossStagger
 

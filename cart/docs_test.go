@@ -16,5 +16,4 @@ func TestBackupPageMatchesTheCode(t *testing.T) {
 		"erasures of the "+handbook.Duration(store.ErasureLogAge), fmt.Sprintf("more than %.0f hours", remoteLogAge.Hours()))
 	page.Says(t, "How soon a loss is noticed",
 		fmt.Sprintf("%s for up to %.0f,000 carts", handbook.Duration(scanEvery), recheckRate*scanEvery.Seconds()/1000), fmt.Sprint("every further ", recheckRate))
-	page.Says(t, "What a backup does not have", handbook.Duration(minPause)+" to "+handbook.Duration(maxPause))
 }

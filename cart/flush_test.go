@@ -3,7 +3,6 @@ package cart
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -41,27 +40,6 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			wantNothingUnsaved(t, s)
 		})
 	}
-}
-
-// Carts that become due within flushEarly are saved together, so that they share a commit.
-func TestCartsShareACommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		var times sync.Map
-		db.hookCommit(func(context.Context, []store.Change) error { times.Store(time.Now(), true); return nil })
-		s := start(t, sharedOptions(db, peers))
-		for range 10 {
-			createUnsaved(t, s, peers)
-			synctest.Sleep(flushEarly / 10)
-		}
-		synctest.Sleep(minPause)
-		wantNothingUnsaved(t, s)
-		n := 0
-		times.Range(func(any, any) bool { n++; return true })
-		if n != 1 {
-			t.Errorf("got commits at %d different times, want 1", n)
-		}
-	})
 }
 
 // When a holder is lost, the owners save everything without the pause, lossStagger apart. That includes changes to a
@@ -166,8 +144,8 @@ func TestOnlyAClusterReportsAFlushPause(t *testing.T) {
 	if got := start(t, Options{}).Stats().FlushPause; got != 0 {
 		t.Errorf("a standalone node reports a pause of %v", got)
 	}
-	if got := start(t, sharedOptions(newFakeStore(), newFakeReplicator())).Stats().FlushPause; got != minPause {
-		t.Errorf("an idle cluster reports a pause of %v, want %v", got, minPause)
+	if got := start(t, sharedOptions(newFakeStore(), newFakeReplicator())).Stats().FlushPause; got != roundEvery {
+		t.Errorf("an idle cluster reports a pause of %v, want %v", got, roundEvery)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestFragments(t *testing.T) {
 		}
 		checkMemory(t, s)
 		checkQueues(t, s)
-		synctest.Sleep(minPause - flushTick)
+		synctest.Sleep(roundEvery - flushTick)
 		if db.state(x.id) != nil {
 			t.Error("the fragments were saved before they were due")
 		}

@@ -346,7 +346,7 @@ func (s *Service) awaitStored(ctx context.Context) error {
 	begin := s.env.Clock.Elapsed()
 	var minWait time.Duration
 	if !s.table.OwnsAll() {
-		minWait = 2 * flush.MinPause
+		minWait = flush.Window
 	}
 	for {
 		s.table.FlushNow() // in every iteration, because a cart that is being saved is rescheduled only afterward

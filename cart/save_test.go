@@ -359,7 +359,7 @@ func TestChangesDuringACommit(t *testing.T) {
 			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, inspect(s, c.id).Dirty)
 		}
 		checkQueues(t, s)
-		synctest.Sleep(minPause + 2*flushTick)
+		synctest.Sleep(roundEvery + 2*flushTick)
 		if got := linesOf(db.state(c.id)); got != "A=3" || inspect(s, c.id).Dirty {
 			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, inspect(s, c.id).Dirty)
 		}

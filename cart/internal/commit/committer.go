@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
+	"time"
 
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
@@ -44,8 +44,12 @@ type Committer struct {
 	o Options
 
 	mu           sync.Mutex
-	queue        []Item
-	queuedSince  int64         // when the oldest item of queue was enqueued
+	queue        []Item // the urgent items
+	queuedSince  int64  // when the oldest item of queue was enqueued
+	urgentUntil  int64  // until then, more urgent items are expected
+	rounds       rounds
+	committing   bool          // a commit is in progress, including its retries
+	commitSince  int64         // when it began
 	inFlight     Backlog       // items that Run has dequeued and not yet settled
 	idle         chan struct{} // closed to wake Run; nil while Run is working
 	stalled      chan struct{} // closed while the store is unavailable, and after a permanent failure
@@ -57,9 +61,6 @@ type Committer struct {
 	retrying         []rejection // quarantined items in the current batch
 	retryDue         bool
 	quarantinedSince int64
-
-	busy    atomic.Int64 // nanoseconds spent in finished commits
-	started atomic.Int64 // when the current commit started, or 0
 
 	ctx    context.Context // canceled by Fail
 	cancel context.CancelFunc
@@ -78,6 +79,7 @@ func New(o Options) *Committer {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Committer{
 		o:       o,
+		rounds:  rounds{waiting: make(map[Item]struct{})},
 		ctx:     ctx,
 		cancel:  cancel,
 		stalled: make(chan struct{}),
@@ -86,12 +88,17 @@ func New(o Options) *Committer {
 	}
 }
 
-// Enqueue adds an item to the next batch. The item must not already be queued or quarantined.
+// Enqueue adds an urgent item to the next batch. The item must not already be queued or quarantined.
 func (c *Committer) Enqueue(item Item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.enqueueLocked(item)
+}
+
+func (c *Committer) enqueueLocked(item Item) {
 	if len(c.queue) == 0 {
 		c.queuedSince = c.o.Elapsed()
+		c.urgentUntil = c.queuedSince + int64(urgentFor)
 	}
 	c.queue = append(c.queue, item)
 	c.wakeLocked()
@@ -118,14 +125,17 @@ func (c *Committer) RetryQuarantined() {
 func (c *Committer) Backlog() Backlog {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.inFlight.Add(Backlog{len(c.queue), c.queuedSince}).Add(Backlog{len(c.quarantined), c.quarantinedSince})
+
+	urgent := Backlog{len(c.queue), c.queuedSince}
+	quarantined := Backlog{len(c.quarantined), c.quarantinedSince}
+	return c.inFlight.Add(urgent).Add(c.rounds.backlog()).Add(quarantined)
 }
 
 // Drained reports whether no item is queued, being committed or quarantined.
 func (c *Committer) Drained() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.queue) == 0 && c.idle != nil && len(c.quarantined) == 0
+	return len(c.queue) == 0 && len(c.rounds.waiting) == 0 && c.idle != nil && len(c.quarantined) == 0
 }
 
 // Rejections returns the quarantined carts, each with the store's error.
@@ -139,13 +149,14 @@ func (c *Committer) Rejections() store.RefusedError {
 	return store.RefusedError{Carts: carts}
 }
 
-// Busy returns the nanoseconds spent in commits until now, including the one in progress.
-func (c *Committer) Busy(now int64) int64 {
-	busy := c.busy.Load()
-	if started := c.started.Load(); started > 0 {
-		busy += now - started
+// CommitAge returns how long the commit in progress has taken until now, including its retries, or 0 if there is none.
+func (c *Committer) CommitAge(now int64) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.committing {
+		return 0
 	}
-	return busy
+	return time.Duration(now - c.commitSince)
 }
 
 // Stalled returns a channel that is closed when the store becomes unavailable or the committer fails. After a recovery

@@ -301,8 +301,9 @@ func TestBacklogOfAnOutageIsSavedByRank(t *testing.T) {
 		c.Enqueue(&item{id: rules.ID{8}})
 		synctest.Wait() // until its commit has failed
 		for _, n := range []byte{5, 1, 3, 2, 4, 0} {
-			c.Enqueue(&item{id: rules.ID{n}})
+			c.Defer(&item{id: rules.ID{n}})
 		}
+		c.StartRound()
 		synctest.Sleep(backlogAge)
 		available.Store(true)
 		if err := c.Close(t.Context()); err != nil {

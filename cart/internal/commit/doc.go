@@ -4,6 +4,9 @@
 // queued during the previous commit and saves them in one transaction, so the cost of a sync is shared among them. An
 // item is asked for its changes only when the batch is built, which lets several writes to a cart share one change.
 //
+// Items for which no request waits are deferred, and committed in rounds; see [Committer.Defer]. A round is split into
+// parts, so that an enqueued item, which is urgent, waits for one part at most.
+//
 // A commit can fail in three ways:
 //
 //   - The store is unavailable. The committer is stalled, and retries the same batch with backoff until it succeeds.

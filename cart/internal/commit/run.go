@@ -3,8 +3,6 @@ package commit
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -23,9 +21,6 @@ const (
 	maxBatchBytes = 8 << 20
 )
 
-// backlogAge is the wait from which a batch counts as a backlog. The other owners of its carts have then queued them too.
-const backlogAge = 5 * time.Second
-
 // maxGather limits how long a commit waits for concurrent writers to join its batch.
 const maxGather = 500 * time.Microsecond
 
@@ -43,8 +38,9 @@ func (c *Committer) Run() {
 	for {
 		c.gather()
 		c.mu.Lock()
+		c.advanceRoundLocked()
 		batch = c.dequeueLocked(batch[:0])
-		if len(batch) == 0 {
+		if len(batch) == 0 && !c.rounds.inProgress {
 			if c.closing {
 				c.mu.Unlock()
 				return
@@ -58,22 +54,20 @@ func (c *Committer) Run() {
 			}
 			continue
 		}
-		waited := time.Duration(c.o.Elapsed() - c.inFlight.Since)
 		c.mu.Unlock()
 
-		if waited >= backlogAge {
-			c.sortByRank(batch)
-		}
 		for remaining := batch; len(remaining) > 0; {
 			var taken []Item
 			taken, remaining, changes = c.take(remaining, changes[:0])
 			if len(changes) == 0 {
 				continue
 			}
+			c.setCommitting(true)
 			rejected, ok := c.commit(changes)
 			if !ok {
 				return
 			}
+			c.setCommitting(false)
 			c.settle(taken, rejected)
 			clear(changes)
 			c.mu.Lock()
@@ -85,6 +79,12 @@ func (c *Committer) Run() {
 		c.retrying = nil
 		c.mu.Unlock()
 	}
+}
+
+func (c *Committer) setCommitting(committing bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.committing, c.commitSince = committing, c.o.Elapsed()
 }
 
 // gather yields to runnable requests for as long as that makes the queue grow. These include the requests that the last
@@ -107,34 +107,23 @@ func (c *Committer) gather() {
 	}
 }
 
-// dequeueLocked returns the next batch, and reuses spare as the queue. Quarantined items get a batch of their own, so
-// that healthy carts do not wait while the store isolates them again.
+// dequeueLocked returns the next batch: the urgent items and a part of the current round. It reuses spare as the queue.
+// Quarantined items get a batch of their own, so that healthy carts do not wait while the store isolates them again.
 func (c *Committer) dequeueLocked(spare []Item) (batch []Item) {
 	if c.retryDue {
 		for _, r := range c.quarantined {
 			batch = append(batch, r.Item)
 		}
 		c.retrying, c.quarantined, c.retryDue = c.quarantined, nil, false
-	} else {
-		batch, c.queue = c.queue, spare
+		c.inFlight = Backlog{len(batch), c.quarantinedSince}
+		return batch
 	}
-	c.inFlight = Backlog{len(batch), c.queuedSince}
+
+	urgent := Backlog{len(c.queue), c.queuedSince}
+	batch = c.dequeuePartLocked(c.queue)
+	c.queue = spare
+	c.inFlight = urgent.Add(Backlog{len(batch) - urgent.Carts, c.rounds.currentSince})
 	return batch
-}
-
-// sortByRank makes each owner begin a backlog with other carts, and later skip those that its peers have saved. In the order of
-// the queue, all would compete for the same rows.
-func (c *Committer) sortByRank(batch []Item) {
-	byRank := make(map[int][]Item)
-	for _, item := range batch {
-		rank := c.o.Rank(item.CartID())
-		byRank[rank] = append(byRank[rank], item)
-	}
-
-	sorted := batch[:0]
-	for _, rank := range slices.Sorted(maps.Keys(byRank)) {
-		sorted = append(sorted, byRank[rank]...)
-	}
 }
 
 // take collects changes from the front of batch, up to the limits of one commit. It returns the items that contributed,
@@ -164,13 +153,10 @@ func (c *Committer) commit(changes []store.Change) (rejected map[rules.ID]error,
 	backoff := retry.Backoff{Min: minRetryDelay, Max: MaxRetryDelay}
 	for {
 		start := c.o.Elapsed()
-		c.started.Store(start)
 		ctx, span := startSpan(c.ctx, changes)
 		err := c.o.Store.Commit(ctx, changes)
 		span.End()
 		end := c.o.Elapsed()
-		c.started.Store(0)
-		c.busy.Add(end - start)
 
 		partial, isPartial := errors.AsType[store.RefusedError](err)
 		switch {

@@ -85,7 +85,7 @@ func (j *Job) resave() {
 		return
 	}
 	j.Log.Info("the database may have been rolled back; saving recent writes again", "carts", carts)
-	for end := j.Clock.Elapsed(); !j.carts.StoredUpTo(end) && j.Tasks.Sleep(flush.MinPause); {
+	for end := j.Clock.Elapsed(); !j.carts.StoredUpTo(end) && j.Tasks.Sleep(flush.RoundEvery); {
 		j.carts.FlushNow()
 	}
 }

@@ -34,13 +34,16 @@ type watched[C any] struct {
 func (q *Queue[C]) Watch(change C) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.wakeLocked()
+
 	now := q.elapsed() // read under the lock, to keep the list sorted
 	q.beforeHedge = append(q.beforeHedge, watched[C]{now, now, change})
+	q.watchedAt = now
+	q.wakeByLocked(now + int64(HedgeAfter))
 }
 
 // Steps perform the escalation of a change. Each reports whether the change is still pending, and must stay watched.
 type Steps[C any] struct {
+	Check                 func(C) (pending bool) // changes nothing
 	Hedge, Spread, Resend func(C) (pending bool)
 	// GiveUp returns again if the change is not abandoned yet, and the step must be repeated at the next tick.
 	GiveUp func(change C, createdAt, now int64) (pending, again bool)
@@ -50,6 +53,7 @@ type Steps[C any] struct {
 func (q *Queue[C]) Escalate(now int64, steps Steps[C]) {
 	q.mu.Lock()
 	toHedge := takeUntil(&q.beforeHedge, now-int64(HedgeAfter))
+	young := q.beforeHedge // Watch only appends, so this stays a prefix of the list
 	toSpread := takeUntil(&q.beforeSpread, now-int64(SpreadAfter))
 	toGiveUp := append(q.extended, takeUntil(&q.beforeGiveUp, now-int64(GiveUpAfter))...)
 	q.extended = nil
@@ -81,12 +85,37 @@ func (q *Queue[C]) Escalate(now int64, steps Steps[C]) {
 		}
 	}
 
+	// Most changes are durable long before their hedge. Dropping them now saves a wake-up for each.
+	settled := 0
+	for settled < len(young) && !steps.Check(young[settled].change) {
+		settled++
+	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	takeFirst(&q.beforeHedge, settled)
 	q.beforeSpread = append(q.beforeSpread, beforeSpread...)
 	q.beforeGiveUp = append(q.beforeGiveUp, beforeGiveUp...)
 	q.extended = append(q.extended, extended...)
 	q.abandoned = append(q.abandoned, abandoned...)
+}
+
+// nextStepLocked returns when the next step of a watched change is due, or never.
+func (q *Queue[C]) nextStepLocked() int64 {
+	return min(
+		firstStep(q.beforeHedge, HedgeAfter),
+		firstStep(q.beforeSpread, SpreadAfter),
+		firstStep(q.beforeGiveUp, GiveUpAfter),
+		firstStep(q.extended, GiveUpAfter),
+		firstStep(q.abandoned, ResendAfter),
+	)
+}
+
+func firstStep[C any](list []watched[C], after time.Duration) int64 {
+	if len(list) == 0 {
+		return never
+	}
+	return list[0].at + int64(after)
 }
 
 // takeUntil removes and returns the leading entries of *from whose time is not after upTo.
@@ -95,6 +124,11 @@ func takeUntil[C any](from *[]watched[C], upTo int64) []watched[C] {
 	for n < len(*from) && (*from)[n].at <= upTo {
 		n++
 	}
+	return takeFirst(from, n)
+}
+
+// takeFirst removes and returns the first n entries of *from.
+func takeFirst[C any](from *[]watched[C], n int) []watched[C] {
 	if n == 0 {
 		return nil
 	}
@@ -134,8 +168,4 @@ func changesIn[C any](lists ...[]watched[C]) (changes []C) {
 		changes = append(changes, w.change)
 	}
 	return changes
-}
-
-func (q *Queue[C]) watchedLocked() int {
-	return len(q.beforeHedge) + len(q.beforeSpread) + len(q.beforeGiveUp) + len(q.extended) + len(q.abandoned)
 }

@@ -1,8 +1,7 @@
 package flush
 
 import (
-	"cmp"
-	"container/heap"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -10,152 +9,159 @@ import (
 	"cartd/cart/rules"
 )
 
-// The flush pause is how long a change that is safe in memory may stay unsaved. It grows from MinPause to MaxPause with
-// the database's load, so that one commit covers many changes to a busy cart.
 const (
-	MinPause = 250 * time.Millisecond
-	MaxPause = 5 * time.Second
+	// RoundEvery is the interval between rounds, and so the longest that a cart's first owner defers its save.
+	RoundEvery = 250 * time.Millisecond
+	// Window is the time within which a change is saved while nodes and database keep up: it waits for a round, which ends
+	// before the next one.
+	Window = 2 * RoundEvery
 
-	// The pause grows while commits take more than maxCommitShare of the time, and shrinks while they take less than
-	// half of that.
-	maxCommitShare = 0.05
+	// The pause is the time that a node currently needs for a round, from RoundEvery to MaxPause.
+	MaxPause = 2 * time.Second
+	// takeoverPauses is how many pauses each owner leaves to the one before it. That one needs up to two, and then has to
+	// announce the save. The delay follows the pause, or an overloaded database would get each row from every owner.
+	takeoverPauses = 3
 
-	// Early is how far ahead of schedule a cart may be saved, in order to share a commit with one that is due.
-	Early = 50 * time.Millisecond
-
-	// A cart's first owner saves it. Each further owner waits one more pause plus ownerStagger, and saves the cart only
-	// if it is still dirty.
-	ownerStagger = 500 * time.Millisecond
-	// LossStagger separates the flushes of the owners after a holder is lost, when there is no pause.
+	// LossStagger separates the flushes of the owners after a holder is lost, when they do not wait for a round.
 	LossStagger = 250 * time.Millisecond
 	// minExpediteInterval limits how often memory pressure may expedite the flushes.
 	minExpediteInterval = 50 * time.Millisecond
 
-	// Tick is the interval of the loop while it has work.
+	// Tick is the resolution of the escalation steps, and the interval at which callers poll for a save.
 	Tick = 5 * time.Millisecond
+
+	never = math.MaxInt64
 )
 
-// Queue orders the carts that wait for a flush, and watches the pending changes, of type C. Both share one lock and one loop.
+// Queue holds the carts that wait for a flush, and watches the pending changes, of type C. Both share one lock and one loop.
 type Queue[C any] struct {
 	rank    func(id [16]byte) int
 	elapsed func() int64
 
 	mu          sync.Mutex
-	due         dueHeap
-	inspecting  int    // entries that have left the queue and are being processed
+	entries     []Entry
+	roundAt     int64  // when the next round is due, or never
+	inspecting  int    // sets of entries that have left the queue and are being processed
 	scheduled   uint64 // the number of entries ever added
-	expeditedAt int64  // carts that were already dirty at this time skip the pause
+	expeditedAt int64  // carts that were already dirty at this time do not wait for a round
 	pause       time.Duration
-	adaptedAt   int64 // when the pause was last adapted; busy is the committer's busy time then
-	busy        int64
-	wake        chan struct{} // closed to wake the loop; nil while it has work
+	adaptedAt   int64 // when the pause was last adapted
+
+	wake   chan struct{} // closed to end the loop's sleep early; nil while the loop is awake
+	wakeAt int64         // when that sleep ends
 
 	// The watched changes, oldest first, grouped by their next escalation step. Abandoned ones are no longer awaited by
 	// a request, but are still resent.
 	beforeHedge, beforeSpread, beforeGiveUp, abandoned []watched[C]
 	extended                                           []watched[C] // past GiveUpAfter, but they may still be acknowledged
+	watchedAt                                          int64        // when the latest change was added
 }
 
 // NewQueue returns an empty Queue. rank returns this node's position among the owners of a cart.
 func NewQueue[C any](rank func(id [16]byte) int, elapsed func() int64) *Queue[C] {
-	return &Queue[C]{rank: rank, elapsed: elapsed, pause: MinPause}
+	return &Queue[C]{rank: rank, elapsed: elapsed, roundAt: never, pause: RoundEvery}
 }
 
-// Due is an entry in a [Queue]. Another node may have saved the cart by the time it is due.
-type Due struct {
-	ID       rules.ID
-	Since    int64 // when the cart became dirty
-	at       int64
-	sequence uint64
+// Entry is a cart in a [Queue]. Another node may have saved the cart by the time of its round.
+type Entry struct {
+	ID        rules.ID
+	Since     int64 // when the cart became dirty
+	rank      int64
+	expedited int64 // when the cart is saved even if no round is due, or never
 }
 
-type dueHeap []Due
-
-func (h dueHeap) Len() int      { return len(h) }
-func (h dueHeap) Swap(i, k int) { h[i], h[k] = h[k], h[i] }
-func (h *dueHeap) Push(x any)   { *h = append(*h, x.(Due)) }
-func (h dueHeap) Less(i, k int) bool {
-	return cmp.Or(cmp.Compare(h[i].at, h[k].at), cmp.Compare(h[i].sequence, h[k].sequence)) < 0
-}
-
-func (h *dueHeap) Pop() any {
-	last := len(*h) - 1
-	d := (*h)[last]
-	*h = (*h)[:last]
-	return d
-}
-
-// DueAt returns when a cart is due that became dirty at since. The delay depends on this node's rank among its owners.
-func (q *Queue[C]) DueAt(id rules.ID, since int64) int64 {
-	rank := int64(q.rank(id))
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	at := since + int64(q.pause)*(rank+1) + int64(ownerStagger)*rank
+// newEntryLocked returns the entry for a cart that became dirty at since.
+func (q *Queue[C]) newEntryLocked(id rules.ID, since int64, rank int) Entry {
+	e := Entry{ID: id, Since: since, rank: int64(rank), expedited: never}
 	if since <= q.expeditedAt {
-		at = min(at, q.expeditedAt+int64(LossStagger)*rank)
+		e.expedite(q.expeditedAt)
 	}
-	return at
+	return e
+}
+
+func (e *Entry) expedite(now int64) {
+	e.expedited = min(e.expedited, now+e.rank*int64(LossStagger))
+}
+
+// timesLocked returns from when a round includes e, and when e starts a round itself. The two are RoundEvery apart, so rounds are too.
+func (q *Queue[C]) timesLocked(e Entry) (ready, due int64) {
+	ready = e.Since + e.rank*takeoverPauses*int64(q.pause)
+	due = ready + int64(RoundEvery)
+	return min(ready, e.expedited), min(due, e.expedited)
 }
 
 // Add queues a cart that became dirty at since.
 func (q *Queue[C]) Add(id rules.ID, since int64) {
-	at := q.DueAt(id, since)
+	rank := q.rank(id)
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.wakeLocked()
 	q.scheduled++
-	heap.Push(&q.due, Due{ID: id, Since: since, at: at, sequence: q.scheduled})
+	q.pushLocked(q.newEntryLocked(id, since, rank))
+}
+
+func (q *Queue[C]) pushLocked(e Entry) {
+	_, due := q.timesLocked(e)
+	q.entries = append(q.entries, e)
+	q.roundAt = min(q.roundAt, due)
+	q.wakeByLocked(due)
+}
+
+// Ready reports whether a round at now includes a cart that became dirty at since.
+func (q *Queue[C]) Ready(id rules.ID, since, now int64) bool {
+	rank := q.rank(id)
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	ready, _ := q.timesLocked(q.newEntryLocked(id, since, rank))
+	return ready <= now
 }
 
 // Has reports whether a cart is queued, or may be among the entries that are being processed.
 func (q *Queue[C]) Has(id rules.ID) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.inspecting > 0 || slices.ContainsFunc(q.due, func(d Due) bool { return d.ID == id })
+	return q.inspecting > 0 || slices.ContainsFunc(q.entries, func(e Entry) bool { return e.ID == id })
 }
 
-// SleepTime returns how long the loop may sleep, and a channel that is closed if work arrives earlier.
-func (q *Queue[C]) SleepTime() (d time.Duration, wake <-chan struct{}) {
+// RoundDue reports whether a round is due at now.
+func (q *Queue[C]) RoundDue(now int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.due) > 0 || q.watchedLocked() > 0 {
-		return Tick, nil
-	}
-	q.wake = make(chan struct{})
-	return MinPause, q.wake
+	return q.roundAt <= now
 }
 
-// wakeLocked ends the loop's sleep. The caller must hold q.mu.
-func (q *Queue[C]) wakeLocked() {
-	if q.wake != nil {
-		close(q.wake)
-		q.wake = nil
-	}
-}
-
-// IsDue reports whether a cart is due at now.
-func (q *Queue[C]) IsDue(now int64) bool {
+// TakeRound dequeues the carts of a round at now. The caller must call Inspected after processing them.
+func (q *Queue[C]) TakeRound(now int64) (round []Entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.due) > 0 && q.due[0].at <= now
-}
 
-// Next dequeues a cart that is due. The caller must call Inspected after processing it.
-func (q *Queue[C]) Next(now int64) (d Due, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.due) == 0 || q.due[0].at > now {
-		return d, false
-	}
 	q.inspecting++
-	return heap.Pop(&q.due).(Due), true
+	q.roundAt = never
+	q.entries = slices.DeleteFunc(q.entries, func(e Entry) bool {
+		ready, due := q.timesLocked(e)
+		if ready > now {
+			q.roundAt = min(q.roundAt, due)
+			return false
+		}
+		round = append(round, e)
+		return true
+	})
+	return round
 }
 
-// Inspected reports that an entry from Next has been processed.
+// Inspected reports that the entries from TakeRound have been processed.
 func (q *Queue[C]) Inspected() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.inspecting--
+}
+
+// Idle reports whether no entry is queued or being processed. It also returns the number of entries ever added.
+func (q *Queue[C]) Idle() (idle bool, scheduled uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.entries) == 0 && q.inspecting == 0, q.scheduled
 }
 
 // Pause returns the flush pause.
@@ -165,28 +171,15 @@ func (q *Queue[C]) Pause() time.Duration {
 	return q.pause
 }
 
-// Idle reports whether no entry is queued or being processed. It also returns the number of entries ever added.
-func (q *Queue[C]) Idle() (idle bool, scheduled uint64) {
+// AdaptPause raises the pause to the age of the oldest unfinished round. Otherwise the pause shrinks by half of the time that
+// has passed, so that one quick round amid slow ones does not make this node take over its peers' carts.
+func (q *Queue[C]) AdaptPause(now int64, roundAge time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.due) == 0 && q.inspecting == 0, q.scheduled
-}
 
-// AdaptPause adjusts the flush pause to the share of time spent in commits. busy is the committer's total busy time.
-func (q *Queue[C]) AdaptPause(now, busy int64) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if now-q.adaptedAt < int64(MinPause) {
-		return
-	}
-	share := float64(busy-q.busy) / float64(now-q.adaptedAt)
-	q.adaptedAt, q.busy = now, busy
-	switch {
-	case share > maxCommitShare:
-		q.pause = min(MaxPause, q.pause*5/4)
-	case share < maxCommitShare/2:
-		q.pause = max(MinPause, q.pause*4/5)
-	}
+	shrunk := q.pause - time.Duration(now-q.adaptedAt)/2
+	q.pause = min(max(RoundEvery, roundAge, shrunk), MaxPause)
+	q.adaptedAt = now
 }
 
 // MayExpedite reports whether minExpediteInterval has passed since the last call to Expedite.
@@ -196,23 +189,27 @@ func (q *Queue[C]) MayExpedite(now int64) bool {
 	return now-q.expeditedAt >= int64(minExpediteInterval)
 }
 
-// Expedite makes all dirty carts due without a pause, in the order of their owners' ranks.
+// Expedite makes all dirty carts due without waiting for a round, in the order of their owners' ranks.
 func (q *Queue[C]) Expedite() {
 	now := q.elapsed()
 	q.mu.Lock()
 	q.expeditedAt = now
-	due := q.due
-	q.due = nil
-	q.inspecting++ // the queue can be long, so it is updated without the lock that writes need
+	entries := q.entries
+	q.entries = nil
+	q.inspecting++
 	q.mu.Unlock()
-	for i := range due {
-		d := &due[i]
-		d.at = min(d.at, now+int64(q.rank(d.ID))*int64(LossStagger))
+
+	// The ranks may have changed. The queue can be long, so they are read without the lock that writes need.
+	for i := range entries {
+		e := &entries[i]
+		e.rank = int64(q.rank(e.ID))
+		e.expedite(now)
 	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.due = append(due, q.due...)
-	heap.Init(&q.due)
+	for _, e := range entries {
+		q.pushLocked(e)
+	}
 	q.inspecting--
-	q.wakeLocked() // the loop may have seen an empty queue meanwhile
 }

@@ -3,35 +3,148 @@ package flush
 import (
 	"testing"
 	"time"
+
+	"cartd/cart/rules"
 )
 
-func TestPauseAdapts(t *testing.T) {
-	q := NewQueue[int](func([16]byte) int { return 0 }, nil)
-	var now, busy int64
-	step := func(share float64) time.Duration {
-		now += int64(MinPause)
-		busy += int64(share * float64(MinPause))
-		q.AdaptPause(now, busy)
-		return q.Pause()
+const epoch = int64(24 * time.Hour)
+
+// testQueue is a Queue with a manual clock. A cart's rank is the first byte of its id, and a change is the time at which it
+// becomes durable.
+type testQueue struct {
+	*Queue[int64]
+	now int64
+}
+
+func newTestQueue() *testQueue {
+	q := &testQueue{now: epoch}
+	q.Queue = NewQueue[int64](func(id [16]byte) int { return int(id[0]) }, func() int64 { return q.now })
+	return q
+}
+
+// takeRanks advances the clock, and returns the ranks of the carts in a round at that time.
+func (q *testQueue) takeRanks(after time.Duration) (ranks string) {
+	q.now += int64(after)
+	defer q.Inspected()
+	for _, e := range q.TakeRound(q.now) {
+		ranks += string('0' + e.ID[0])
 	}
-	if got := step(0); got != MinPause {
-		t.Errorf("the pause is %v without load, want MinPause", got)
-	}
-	last := MinPause
-	for range 30 {
-		got := step(0.5)
-		if got < last || got > MaxPause {
-			t.Fatalf("the pause went from %v to %v under load", last, got)
+	return ranks
+}
+
+func TestPauseFollowsLateRounds(t *testing.T) {
+	q := newTestQueue()
+	for _, step := range []struct{ after, roundAge, want time.Duration }{
+		{RoundEvery, RoundEvery - 1, RoundEvery},
+		{RoundEvery, time.Second, time.Second},
+		{RoundEvery, 0, time.Second - RoundEvery/2},
+		{RoundEvery, time.Minute, MaxPause},
+		{2 * MaxPause, 0, RoundEvery},
+	} {
+		q.now += int64(step.after)
+		q.AdaptPause(q.now, step.roundAge)
+		if got := q.Pause(); got != step.want {
+			t.Errorf("with a round of %v: got a pause of %v, want %v", step.roundAge, got, step.want)
 		}
-		last = got
 	}
-	if last != MaxPause || step(0.04) != MaxPause {
-		t.Errorf("the pause is %v under load, want it to reach and keep MaxPause", last)
+}
+
+// The pause also applies to carts that were queued before it grew.
+func TestPauseDelaysOnlyFurtherOwners(t *testing.T) {
+	q := newTestQueue()
+	for rank := range byte(3) {
+		q.Add(rules.ID{rank}, q.now)
 	}
-	for range 30 {
-		last = step(0.01)
+	q.AdaptPause(q.now, time.Second)
+
+	for _, step := range []struct {
+		after time.Duration
+		want  string
+	}{{0, "0"}, {3*time.Second - 1, ""}, {1, "1"}, {3 * time.Second, "2"}} {
+		if got := q.takeRanks(step.after); got != step.want {
+			t.Errorf("after %v: the round has the ranks %q, want %q", time.Duration(q.now-epoch), got, step.want)
+		}
 	}
-	if last != MinPause {
-		t.Errorf("the pause is %v after the load, want MinPause", last)
+}
+
+// Memory pressure expedites the flushes again and again.
+func TestRepeatedExpeditePostponesNothing(t *testing.T) {
+	q := newTestQueue()
+	q.Add(rules.ID{1}, q.now)
+	q.Expedite()
+	if got := q.takeRanks(LossStagger - 1); got != "" {
+		t.Errorf("the round has the ranks %q before LossStagger has passed", got)
+	}
+
+	q.Expedite()
+	if !q.RoundDue(q.now + 1) {
+		t.Error("no round is due after LossStagger")
+	}
+}
+
+// run plays the loop for a second, in which a change arrives every millisecond. It returns the number of wake-ups, and the age of
+// each change at its hedge.
+func (q *testQueue) run(durableAfter func(n int) time.Duration) (wakeUps int, hedges []time.Duration) {
+	created := make(map[int64]int64)
+	steps := Steps[int64]{
+		Check: func(durableAt int64) bool { return q.now < durableAt },
+		Hedge: func(durableAt int64) bool {
+			if q.now < durableAt {
+				hedges = append(hedges, time.Duration(q.now-created[durableAt]))
+			}
+			return false
+		},
+	}
+
+	sleep, wake := q.SleepTime()
+	wakeAt := q.now + int64(sleep)
+	for n := range 1000 {
+		durableAt := q.now + int64(durableAfter(n))
+		created[durableAt] = q.now
+		q.Watch(durableAt)
+		q.now += int64(time.Millisecond)
+
+		select {
+		case <-wake:
+		default:
+			if q.now < wakeAt {
+				continue
+			}
+		}
+		wakeUps++
+		q.Escalate(q.now, steps)
+		sleep, wake = q.SleepTime()
+		wakeAt = q.now + int64(sleep)
+	}
+	return wakeUps, hedges
+}
+
+func TestDurableChangesShareAWakeUp(t *testing.T) {
+	wakeUps, hedges := newTestQueue().run(func(int) time.Duration { return time.Millisecond })
+	if want := int(time.Second/HedgeAfter) + 1; wakeUps > want || len(hedges) > 0 {
+		t.Errorf("got %d wake-ups and %d hedges, want at most %d and none", wakeUps, len(hedges), want)
+	}
+}
+
+func TestHedgesAreOnTime(t *testing.T) {
+	for _, every := range []int{1, 7, 100} {
+		wakeUps, hedges := newTestQueue().run(func(n int) time.Duration {
+			if n%every == 0 {
+				return time.Hour
+			}
+			return time.Millisecond
+		})
+
+		if want := 970 / every; len(hedges) < want {
+			t.Errorf("one in %d changes pending: got %d hedges, want at least %d", every, len(hedges), want)
+		}
+		for _, age := range hedges {
+			if age < HedgeAfter || age > HedgeAfter+Tick {
+				t.Fatalf("one in %d changes pending: a hedge came after %v, want %v", every, age, HedgeAfter)
+			}
+		}
+		if limit := int(time.Second / Tick); wakeUps > limit {
+			t.Errorf("one in %d changes pending: got %d wake-ups, want at most %d", every, wakeUps, limit)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package resident
 
 import (
 	"slices"
+	"time"
 
 	"cartd/cart/internal/flush"
 	"cartd/cart/internal/source"
@@ -173,23 +174,37 @@ func (r *Cart) creditSenderLocked(peer uint64, d *crdt.Delta) {
 	r.advanceLocked()
 }
 
-// databaseCommitting reports whether the store is shared and has committed within the last flush.GiveUpAfter, so that a hedge
-// is likely to succeed.
+// databaseCommitting reports whether the store is shared and has committed recently, so that a hedge is likely to succeed.
 func (t *Table) databaseCommitting() bool {
 	return t.committedRecently(t.Clock.Elapsed()) && t.committer.Unavailable() == nil
 }
 
 // committedRecently is like databaseCommitting at the elapsed time now, but disregards a failure since the last commit.
+//
+// The store has flush.GiveUpAfter for a commit. The wait for the next round comes on top, since the store is not asked then. After
+// a longer silence, nothing is known about it.
 func (t *Table) committedRecently(now int64) bool {
-	return t.Mode.SharesStore() && now-t.counters.lastCommit.Load() < int64(flush.GiveUpAfter)
+	sinceLast := time.Duration(now - t.counters.lastCommit.Load())
+	if !t.Mode.SharesStore() || sinceLast >= flush.RoundEvery+flush.GiveUpAfter {
+		return false
+	}
+	return t.committer.CommitAge(now) < flush.GiveUpAfter
 }
 
 // escalationSteps are what the flusher does with a watched change while it stays pending.
 var escalationSteps = flush.Steps[*Change]{
+	Check:  (*Change).pending,
 	Hedge:  (*Change).hedge,
 	Spread: (*Change).spreadToNonOwners,
 	GiveUp: (*Change).giveUp,
 	Resend: (*Change).resendIfPending,
+}
+
+// pending reports whether c is not durable yet.
+func (c *Change) pending() bool {
+	c.resident.mu.Lock()
+	defer c.resident.mu.Unlock()
+	return !c.durable
 }
 
 // hedge commits a local change to the shared database, and asks remote regions to hold it if the database is not
@@ -224,27 +239,34 @@ func (c *Change) hedge() bool {
 // change is still pending.
 func (c *Change) spreadToNonOwners() bool {
 	r := c.resident
-	t := r.table
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c.durable {
 		return false
 	}
-	lacksHolders := c.author && !c.safe && !c.spread
-	if lacksHolders && !t.databaseCommitting() {
-		payload, held := r.wholeLocked()
-		for _, other := range r.pending {
-			other.spread = true
-		}
-		t.Peers.Spread(r.id, payload, held)
-	}
+	c.spreadLocked()
 	return true
 }
 
+// spreadLocked does the work of spreadToNonOwners, once for each change.
+func (c *Change) spreadLocked() {
+	r := c.resident
+	lacksHolders := c.author && !c.safe && !c.spread
+	if !lacksHolders || r.table.databaseCommitting() {
+		return
+	}
+
+	payload, held := r.wholeLocked()
+	for _, other := range r.pending {
+		other.spread = true
+	}
+	r.table.Peers.Spread(r.id, payload, held)
+}
+
 // giveUp fails the request that waits for c, and reports whether c is still pending. For a local change it first asks
-// remote regions, unless the database is committing. It returns again, without failing the request, if that change may
-// yet become safe: while the database is committing, or until flush.GiveUpOnPeers if a write quorum is linked or remote
-// regions were asked.
+// non-owners and remote regions, unless the database is committing. It returns again, without failing the request, if that
+// change may yet become safe: while the database is committing, or until flush.GiveUpOnPeers if a write quorum is linked or
+// remote regions were asked.
 func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 	r := c.resident
 	r.mu.Lock()
@@ -256,6 +278,7 @@ func (c *Change) giveUp(createdAt, now int64) (pending, again bool) {
 		if !r.rejected && r.table.committedRecently(now) {
 			return true, true
 		}
+		c.spreadLocked() // the database may still have seemed healthy at flush.SpreadAfter
 		c.askRegionsLocked()
 		othersMayHold := r.table.Peers.QuorumReachable() || c.asked
 		if othersMayHold && now-createdAt < int64(flush.GiveUpOnPeers) {

@@ -2,6 +2,7 @@ package resident
 
 import (
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,14 +59,20 @@ func TestWriteWaitsWhileTheDatabaseCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &stubStore{Store: memstore.New(), gate: make(chan struct{})}
 		table := start(t, source.Options{Shared: db, Replicator: newStubPeers(0)}, Options{})
-		table.counters.lastCommit.Store(table.Clock.Elapsed() + int64(flush.GiveUpAfter)) // simulate commits of other carts
+		var other sync.WaitGroup
+		defer other.Wait()
+		other.Go(func() { table.Create(t.Context(), rules.NewID(), 1, firstOutcome(t, 1), store.Default) })
+		synctest.Wait() // until its commit has begun
+		const otherCommit = flush.GiveUpAfter - flush.Tick
+		time.AfterFunc(otherCommit, func() { db.gate <- struct{}{} })
+
 		id := rules.NewID()
 		began := time.Now()
 		_, _, err := table.Create(t.Context(), id, 1, firstOutcome(t, 1), store.Default)
 		if !errors.Is(err, ErrNotDurable) {
 			t.Errorf("got %v, want ErrNotDurable", err)
 		}
-		afterLastCommit := time.Since(began) - flush.GiveUpAfter
+		afterLastCommit := time.Since(began) - otherCommit
 		if afterLastCommit < flush.GiveUpAfter || afterLastCommit > flush.GiveUpAfter+2*flush.Tick {
 			t.Errorf("the write was abandoned %v after the last commit, want %v", afterLastCommit, flush.GiveUpAfter)
 		}

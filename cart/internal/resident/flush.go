@@ -20,9 +20,9 @@ func (t *Table) RunFlusher() {
 		}
 		now := t.Clock.Elapsed()
 		t.queue.Escalate(now, escalationSteps)
-		t.queue.AdaptPause(now, t.committer.Busy(now))
-		if t.queue.IsDue(now) {
-			t.flushDue(now + int64(flush.Early))
+		t.queue.AdaptPause(now, t.committer.RoundAge(now))
+		if t.queue.RoundDue(now) {
+			t.flushRound(now)
 		}
 	}
 }
@@ -36,35 +36,56 @@ func (t *Table) scheduleFlushLocked(r *Cart) {
 }
 
 // FlushNow passes all carts that wait for a flush to the committer. It does not wait for the commit.
-func (t *Table) FlushNow() { t.flushDue(math.MaxInt64) }
+func (t *Table) FlushNow() { t.flushRound(math.MaxInt64) }
 
-// flushDue passes all carts that are due at now to the committer.
-func (t *Table) flushDue(now int64) {
-	for {
-		d, ok := t.queue.Next(now)
-		if !ok {
-			return
+// flushRound passes all carts that belong to a round at now to the committer.
+func (t *Table) flushRound(now int64) {
+	defer t.queue.Inspected()
+	for _, e := range t.queue.TakeRound(now) {
+		sh := t.shard(e.ID)
+		if r := sh.awake(e.ID); r != nil {
+			t.flushCart(r, e, now)
 		}
-		sh := t.shard(d.ID)
-		if r := sh.awake(d.ID); r != nil {
-			t.flushCart(r, d, now)
-		}
-		sh.flushFragments(d.ID)
-		t.queue.Inspected()
+		sh.flushFragments(e, now)
 	}
+	t.committer.StartRound()
 }
 
-func (t *Table) flushCart(r *Cart, d flush.Due, now int64) {
+func (t *Table) flushCart(r *Cart, e flush.Entry, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.scheduled = false
 	switch {
 	case r.phase == evicted || !r.dirtyLocked():
-	case r.oldestAt > d.Since && t.queue.DueAt(r.id, r.oldestAt) > now:
-		t.scheduleFlushLocked(r) // the change that this entry was for has been saved; a later one is not due yet
+	case t.superseded(e, r.oldestAt, now):
+		t.scheduleFlushLocked(r)
 	default:
-		t.saveLocked(r, required)
+		t.saveInRoundLocked(r)
 	}
+}
+
+// flushFragments passes the fragments that e was queued for to the committer.
+func (sh *shard) flushFragments(e flush.Entry, now int64) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+
+	f := sh.fragments[e.ID]
+	if f == nil || !f.scheduled || f.scheduledSince != e.Since {
+		return // e is for the resident cart, or for earlier fragments
+	}
+
+	f.scheduled = false
+	if sh.table.superseded(e, f.since, now) {
+		f.scheduleLocked()
+	} else {
+		f.saveInRoundLocked()
+	}
+}
+
+// superseded reports whether the change that e was queued for has been saved, and the cart, which has been dirty since the given
+// time, belongs to a later round.
+func (t *Table) superseded(e flush.Entry, since, now int64) bool {
+	return since > e.Since && !t.queue.Ready(e.ID, since, now)
 }
 
 // Drained reports whether no cart waits for a flush or a commit.

@@ -24,6 +24,8 @@ type fragments struct {
 	unsaved   bool          // counted in the flusher's backlog
 	since     int64         // when the oldest unsaved delta arrived, in elapsed nanoseconds
 	takenAt   int64         // when the committer last took deltas, in elapsed nanoseconds
+
+	scheduledSince int64 // identifies its entry in the flusher's queue
 }
 
 // coversLocked reports whether one of the fragments already contains all of d.
@@ -328,26 +330,19 @@ func (f *fragments) scheduleLocked() {
 	switch {
 	case f.queued || f.scheduled || f.allSavedLocked():
 	case t.Mode.DefersSaves():
-		f.scheduled = true
-		t.queue.Add(f.id, max(f.since, f.takenAt))
+		f.scheduled, f.scheduledSince = true, max(f.since, f.takenAt)
+		t.queue.Add(f.id, f.scheduledSince)
 	default:
 		f.queued = true
 		t.committer.Enqueue(f)
 	}
 }
 
-// flushFragments passes a cart's fragments, if any, to the committer.
-func (sh *shard) flushFragments(id rules.ID) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	f := sh.fragments[id]
-	if f == nil {
-		return
-	}
-	f.scheduled = false
+// saveInRoundLocked adds f to the committer's next round, unless it is queued already.
+func (f *fragments) saveInRoundLocked() {
 	if !f.queued {
 		f.queued = true
-		sh.table.committer.Enqueue(f)
+		f.shard.table.committer.Defer(f)
 	}
 }
 

@@ -316,6 +316,8 @@ func (t *Table) Overloaded() bool {
 
 // Resave queues a shard's recently saved changes for another commit, and returns the number of carts.
 func (t *Table) Resave(shard int) (carts int) {
+	defer t.committer.StartRound()
+
 	sh := &t.shards[shard]
 	for _, id := range sh.recentIDs() { // these first, so that the second loop finds any that are evicted meanwhile
 		if sh.resaveResident(id) {
@@ -323,7 +325,7 @@ func (t *Table) Resave(shard int) (carts int) {
 		}
 	}
 	for _, id := range sh.unsaveRetained() {
-		sh.flushFragments(id)
+		sh.resaveFragments(id)
 		if r := sh.lock(id); r != nil { // it was loaded from peers during the database outage
 			t.joinFragmentsLocked(r)
 			r.mu.Unlock()
@@ -350,9 +352,18 @@ func (sh *shard) resaveResident(id rules.ID) bool {
 	if !t.Mode.SharesStore() {
 		r.unsaved = &crdt.Delta{State: *r.latest}
 	}
-	t.saveLocked(r, required)
+	t.saveInRoundLocked(r)
 	r.settleLocked(t.Clock.Elapsed())
 	return true
+}
+
+// resaveFragments queues a commit of a cart's fragments, if it has any.
+func (sh *shard) resaveFragments(id rules.ID) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if f := sh.fragments[id]; f != nil {
+		f.saveInRoundLocked()
+	}
 }
 
 // unsaveRetained turns all retained changes and saved fragments into unsaved fragments, and returns the ids of their

@@ -80,12 +80,22 @@ func (t *Table) recordChangeLocked(r *Cart, from *crdt.State, d *crdt.Delta) {
 	t.scheduleFlushLocked(r)
 }
 
-// saveLocked puts r in the committer's queue, or raises its urgency if it is queued already.
+// saveLocked puts r in the committer's next batch. If it is queued already, its urgency is raised.
 func (t *Table) saveLocked(r *Cart, level urgency) {
 	if r.queued == notQueued {
 		t.committer.Enqueue(r)
+	} else {
+		t.committer.Promote(r)
 	}
 	r.queued = max(r.queued, level)
+}
+
+// saveInRoundLocked is like saveLocked, but no request waits for the commit. The caller must start the committer's round.
+func (t *Table) saveInRoundLocked(r *Cart) {
+	if r.queued == notQueued {
+		t.committer.Defer(r)
+	}
+	r.queued = required
 }
 
 // Take implements [commit.Item].
