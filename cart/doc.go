@@ -53,7 +53,7 @@
 //   - Without a write quorum after 20 ms, the change is also committed to the database, which makes it safe too. After
 //     450 ms without either, or 2 s if enough peers are linked, the request fails with [rules.NotDurable]. The change
 //     stays pending, and may still become safe.
-//   - The first owner saves safe changes after 250 ms to 5 s, and sends the others a watermark ([Service.Mark]). They
+//   - The first owner saves safe changes in its next round, and sends the others a watermark ([Service.Mark]). They
 //     save the cart if it does not, and sooner if a holder is lost.
 //   - Anti-entropy recovers lost messages. With a [store.ChangeLog], nodes exchange only unsaved changes
 //     ([Service.UnsavedDigests]), find saved ones in the log, and pull those of remote regions from their logs

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"cartd/cart/internal/flush"
 	"cartd/cart/store"
 	"cartd/internal/testutil/handbook"
 )
@@ -16,4 +17,9 @@ func TestBackupPageMatchesTheCode(t *testing.T) {
 		"erasures of the "+handbook.Duration(store.ErasureLogAge), fmt.Sprintf("more than %.0f hours", remoteLogAge.Hours()))
 	page.Says(t, "How soon a loss is noticed",
 		fmt.Sprintf("%s for up to %.0f,000 carts", handbook.Duration(scanEvery), recheckRate*scanEvery.Seconds()/1000), fmt.Sprint("every further ", recheckRate))
+}
+
+func TestReliabilityPageMatchesTheRounds(t *testing.T) {
+	page := handbook.Read(t, "../docs/reliability.md")
+	page.Says(t, "How soon a write is saved", "within "+handbook.Duration(flush.Window), "every "+handbook.Duration(roundEvery))
 }

@@ -323,13 +323,17 @@ func (s *Service) checkStoreComplete() error {
 	return nil
 }
 
+// unsavedElsewhere is how old the writes are assumed to be that other nodes have not saved. It allows for late rounds, and for
+// differences between the clocks.
+const unsavedElsewhere = 5 * time.Second
+
 // mayBeStale reports whether unsaved writes could add a cart to the page or change one that is on it.
 func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	end := f.UpdatedBefore
 	if n := f.fitting(carts); n < len(carts) {
 		end = carts[n].State.Lifetime.Updated.Time()
 	}
-	recent := flush.MaxPause
+	recent := unsavedElsewhere
 	if b := s.table.Backlog(); b.Carts > 0 {
 		recent += time.Duration(s.env.Clock.Elapsed() - b.Since)
 	}

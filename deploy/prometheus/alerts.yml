@@ -203,7 +203,7 @@ groups:
           severity: warning
         annotations:
           summary: "Unsaved writes are building up on {{ $labels.instance }}"
-          description: "The oldest unsaved write is {{ $value | humanizeDuration }} old. Writes are normally saved within 5 s."
+          description: "The oldest unsaved write is {{ $value | humanizeDuration }} old. Writes are normally saved in under a second."
           runbook_url: docs/operations.md#the-database-is-slow
 
       - alert: CartdMemoryFull

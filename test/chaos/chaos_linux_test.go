@@ -33,7 +33,7 @@ const (
 	// maxTakeover is how soon after a node dies the other nodes must accept writes to its carts.
 	maxTakeover = time.Second
 	// flushWindow is how long an acknowledged write may exist only in the nodes' memory.
-	flushWindow = 5 * time.Second
+	flushWindow = 500 * time.Millisecond
 	// crossWindow is how long a write may exist in only one region while the remote regions are reachable.
 	crossWindow = time.Second
 )

@@ -28,7 +28,7 @@
 //     ready again. In a rolling restart, all attempts count and all must succeed. With 20% packet loss, the target is
 //     99%. There is no target after all nodes have died, because shoppers that saw a lost write are asked to retry.
 //   - If all nodes of a single-region cluster die at once, they may lose only writes that peers alone acknowledged in
-//     the last 5 s. With a second region, the window is 1 s. It includes writes that the database acknowledged if the
+//     the last 500 ms. With a second region, the window is 1 s. It includes writes that the database acknowledged if the
 //     database is lost too, but never writes that the other region acknowledged. Until a shopper drops a context that
 //     includes a lost write, "context-unavailable" is the correct response and is not counted.
 //   - After a kill, other nodes accept writes within a second, for every cart that a shopper tried to write. Repair

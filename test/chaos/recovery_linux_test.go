@@ -50,6 +50,11 @@ const (
 	window     = 10 * time.Second
 	windowStep = 5 * time.Second
 
+	// saveWarmUp lets the saves take their share of the nodes' time before the capacity is measured.
+	saveWarmUp = 5 * time.Second
+	// maxUnsavedAge is the age of the oldest unsaved write from which a node has a backlog.
+	maxUnsavedAge = 10 * time.Second
+
 	minServedInControl = 0.99
 	minServedAgain     = 0.95
 	maxRecovery        = time.Minute
@@ -215,7 +220,7 @@ func (r *recoveryRun) prepare(ctx context.Context, s recoveryScenario) error {
 
 func (r *recoveryRun) measureCapacity(ctx context.Context) error {
 	r.limitAll(*chaosMillicores)
-	r.load.Capacity(ctx, flushWindow) // until the deferred saves take their share
+	r.load.Capacity(ctx, saveWarmUp)
 
 	r.capacity = r.load.Capacity(ctx, window)
 	r.t.Logf("nodes with %dm each serve %.0f requests a second", *chaosMillicores, r.capacity)
@@ -256,7 +261,7 @@ func (r *recoveryRun) awaitBacklogSaved(ctx context.Context) error {
 	for _, n := range r.nodes {
 		isCaughtUp := func() bool {
 			s, err := n.tryStatus() // a busy node may respond late
-			return err == nil && s.Store.Reachable && s.Carts.OldestUnsaved < 2*flushWindow.Seconds()
+			return err == nil && s.Store.Reachable && s.Carts.OldestUnsaved < maxUnsavedAge.Seconds()
 		}
 		for !isCaughtUp() {
 			if ctx.Err() != nil {

@@ -119,7 +119,7 @@ func TestIdleCost(t *testing.T) {
 	})
 }
 
-// Changes that arrive as deltas are saved here up to 5 s after they are saved in their own region.
+// Changes that arrive as deltas may be saved here settleTime after they are saved in their own region.
 func TestSteadyTrafficTransfersNoStates(t *testing.T) {
 	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 		n := start()

@@ -40,7 +40,7 @@ func (t *Table) UnsavedDigests() *[slots.Count]uint64 {
 	return digests
 }
 
-// overdueAfter is twice the longest regular delay of a save.
+// overdueAfter leaves a cart's second owner time to save it, even at [flush.MaxPause].
 const overdueAfter = 10 * time.Second
 
 // Overdue reports whether this node has changes that should have been saved by now. Peers that missed them cannot find

@@ -30,7 +30,7 @@ var (
 	mUnsaved         = describe("carts_unsaved", "Carts with changes that are not yet saved in the store.")
 	mOldestUnsaved   = describe("oldest_unsaved_seconds", "Age of the oldest unsaved write.")
 	mUnderReplicated = describe("carts_under_replicated", "Carts with an unsaved write that too few nodes are known to hold.")
-	mFlushPause      = describe("flush_pause_seconds", "Current delay before writes held in memory are flushed to the database.")
+	mFlushPause      = describe("flush_pause_seconds", "Current delay before writes held in memory are flushed to the database. It grows while saves run late.")
 	mAcknowledged    = describe("writes_acknowledged_total",
 		"Acknowledged writes, by whether peers or the database made them safe; a standalone node's SQLite file counts as the database.", "by")
 	mNotDurable = describe("writes_not_durable_total",

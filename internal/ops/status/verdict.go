@@ -34,7 +34,7 @@ func (l Level) String() string {
 
 // These thresholds turn a measurement into a finding, so that operators learn of a problem early.
 const (
-	slowBacklog    = 10 * time.Second // age of the oldest unsaved write; up to 5 s is intended
+	slowBacklog    = 10 * time.Second // age of the oldest unsaved write; above the time in which a busy second owner takes over
 	slowPeer       = 3 * time.Second  // age of the oldest change that a peer has not acknowledged
 	maxClockOffset = 5 * time.Second  // a node becomes unready only at a minute
 	slowRegion     = 5 * time.Second  // age of the changes that arrive from a remote region

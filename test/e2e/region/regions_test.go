@@ -175,7 +175,7 @@ func TestRegionIsLost(t *testing.T) {
 	}
 }
 
-// flushWindow is how long an acknowledged write may remain unsaved.
+// flushWindow is how long an acknowledged write may remain unsaved while other tests starve the nodes.
 const flushWindow = 5 * time.Second
 
 // emptySchema drops and recreates the schema that a database URL selects.
