@@ -48,6 +48,13 @@ func (c *connection) Load(ctx context.Context, id rules.ID) (*crdt.State, error)
 	return c.db.Load(ctx, id)
 }
 
+func (c *connection) Absent(ctx context.Context, ids []rules.ID) ([]rules.ID, error) {
+	if err := c.check(false); err != nil {
+		return nil, err
+	}
+	return c.db.Absent(ctx, ids)
+}
+
 func (c *connection) Commit(ctx context.Context, changes []store.Change) error {
 	if err := c.check(false); err != nil {
 		return err

@@ -106,7 +106,7 @@
 // It also counts as unreachable if the tables are missing although the schema version is current.
 //
 // A database that was emptied in this way, or by TRUNCATE, is distinguished from a new one by its fingerprint; see
-// [Landmarks] and [Store.Inspect]. [Store.RuleOut] then returns an error for every cart until [Store.Accept] is called.
+// [Landmarks] and [Store.Inspect]. [Store.RuleOut] and [Store.Absent] then fail until [Store.Accept] is called.
 //
 // # Standbys and read-only servers
 //

@@ -54,18 +54,37 @@ var (
 // RuleOut confirms that a cart which Load did not find really does not exist. It returns [store.ErrEmptied] if the cart
 // may have been lost when the database was emptied, and another error if that cannot be determined.
 func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
-	v, current, err := s.inspect(ctx, id[:])
-	switch {
-	case err != nil:
-		return fmt.Errorf("postgres: inspect: %w", err)
-	case !current.Emptied.IsZero():
-		return store.ErrEmptied
-	case current.foreign && !s.opts.Replicated: // a clustered node also serves its peers' requests, which must not fail because of this
-		return errForeign
-	case slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) }):
+	v, err := s.inspectIntact(ctx, id)
+	if err == nil && v.hasSnapshot(id) {
 		return errJustStored // for example by a restore that has just finished
 	}
-	return nil
+	return err
+}
+
+// Absent returns the ids that have neither a snapshot nor a fragment. It fails like [Store.RuleOut] if the database may have
+// lost carts. One statement reads both the carts and the fingerprint, so no loss or restore can come between the two.
+func (s *Store) Absent(ctx context.Context, ids []rules.ID) ([]rules.ID, error) {
+	v, err := s.inspectIntact(ctx, ids...)
+	if err != nil {
+		return nil, err
+	}
+
+	isStored := func(id rules.ID) bool { return v.hasSnapshot(id) || v.hasFragment(id) }
+	return slices.DeleteFunc(slices.Clone(ids), isStored), nil
+}
+
+// inspectIntact is like inspect, but fails if a cart's absence from the database does not prove that the cart does not exist.
+func (s *Store) inspectIntact(ctx context.Context, ids ...rules.ID) (*observation, error) {
+	v, current, err := s.inspect(ctx, bytesOf(ids)...)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("postgres: inspect: %w", err)
+	case !current.Emptied.IsZero():
+		return nil, store.ErrEmptied
+	case current.foreign && !s.opts.Replicated: // a clustered node also serves its peers' requests, which must not fail because of this
+		return nil, errForeign
+	}
+	return v, nil
 }
 
 // Accept declares the database's current contents complete. This affects all stores that use the database, including

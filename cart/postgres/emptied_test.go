@@ -34,6 +34,9 @@ func wantEmptied(t *testing.T, want bool, stores ...*Store) {
 		if errors.Is(err, store.ErrEmptied) != want || !want && err != nil {
 			t.Fatalf("store %d: got %v, want emptied %v", i, err, want)
 		}
+		if absent, err := s.Absent(background, []rules.ID{rules.NewID()}); errors.Is(err, store.ErrEmptied) != want || (len(absent) == 0) != want {
+			t.Fatalf("store %d: Absent = %v, %v; want emptied %v", i, absent, err, want)
+		}
 		if err := s.Inspect(background); err != nil || s.Emptied() != want {
 			t.Fatalf("store %d: emptied %v, %v", i, s.Emptied(), err)
 		}

@@ -77,14 +77,24 @@ func (l *Landmarks) mayPrecede(v *observation) bool {
 // observation is the state of a database at one point in time, as far as it matters for the fingerprint.
 type observation struct {
 	Landmarks
-	now   time.Time
-	found []Landmark // the requested rows that exist
-	note  []byte     // the emptied note, or nil
-	first bool       // the known fingerprint is from an earlier process, and has not been matched to this database
+	now        time.Time
+	found      []Landmark // the requested rows that exist
+	fragmented [][]byte   // the requested ids that have fragments
+	note       []byte     // the emptied note, or nil
+	first      bool       // the known fingerprint is from an earlier process, and has not been matched to this database
+}
+
+func (v *observation) hasSnapshot(id rules.ID) bool {
+	return slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) })
+}
+
+func (v *observation) hasFragment(id rules.ID) bool {
+	return slices.ContainsFunc(v.fragmented, func(other []byte) bool { return slices.Equal(other, id[:]) })
 }
 
 // selectObservation samples the first and last rows by id, which is a random sample because ids are random.
 const selectObservation = `SELECT 'found', id, revision, coalesce(expires_at, 0) FROM carts WHERE id = ANY($1)
+	UNION ALL SELECT DISTINCT 'fragmented', id, 0, 0 FROM fragments WHERE id = ANY($1)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id LIMIT 8)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id DESC LIMIT 8)
 	UNION ALL SELECT 'note', delta, 0, 0 FROM fragments WHERE id = '' AND checksum = 0
@@ -137,6 +147,8 @@ func readObservation(ctx context.Context, c querier, ids [][]byte) (*observation
 		switch kind {
 		case "found":
 			v.found = append(v.found, Landmark{data, revision, at})
+		case "fragmented":
+			v.fragmented = append(v.fragmented, data)
 		case "sample":
 			v.Rows = append(v.Rows, Landmark{data, revision, at})
 		case "note":

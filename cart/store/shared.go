@@ -45,8 +45,12 @@ type Server interface {
 	Emptied() bool
 
 	// RuleOut returns nil if a cart that Load did not find cannot have been lost by emptying the store. The service
-	// reports a cart as not found only after RuleOut has returned nil.
+	// reports a cart as not found only after RuleOut has returned nil, or Absent has returned its id.
 	RuleOut(ctx context.Context, id rules.ID) error
+
+	// Absent does the work of Load and RuleOut for many carts that are unlikely to exist, in one query. It returns, in the
+	// given order, the ids for which nothing was committed. If they may have been lost, it fails like RuleOut.
+	Absent(ctx context.Context, ids []rules.ID) ([]rules.ID, error)
 }
 
 // Standbys is the part of a [Shared] store that knows the database's standbys. There may be none.

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ func RunShared(t *testing.T, create func(t *testing.T) Database) {
 		{"States", states},
 		{"Leases", leases},
 		{"HealthyServer", healthyServer},
+		{"Absent", absent},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, create(t)) })
 	}
@@ -67,5 +69,20 @@ func healthyServer(t *testing.T, db Database) {
 	}
 	if _, err := s.LoadFromStandby(t.Context(), a.id); err == nil {
 		t.Error("LoadFromStandby succeeded without a standby")
+	}
+}
+
+// absent checks that no cart counts as absent of which anything is stored, even a tombstone or a delta without its base.
+func absent(t *testing.T, db Database) {
+	s := openShared(t, db)
+	whole, erased, partial := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
+	commit(t, s, whole.add(t, "apples", 1), erased.erase(t))
+	partial.add(t, "apples", 1)
+	commit(t, s, store.Change{ID: partial.id, Delta: partial.add(t, "pears", 1).Delta})
+
+	want := []rules.ID{rules.NewID(), rules.NewID()}
+	got, err := s.Absent(t.Context(), []rules.ID{whole.id, want[0], erased.id, partial.id, want[1]})
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("Absent = %v, %v; want %v", got, err, want)
 	}
 }

@@ -248,6 +248,16 @@ func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	return state, err
 }
 
+// Absent returns the ids that have neither a state nor fragments.
+func (s *simStore) Absent(_ context.Context, ids []rules.ID) ([]rules.ID, error) {
+	return query(s, func() []rules.ID {
+		return slices.DeleteFunc(slices.Clone(ids), func(id rules.ID) bool {
+			r := s.last(id)
+			return r.state != nil || len(r.fragments) > 0
+		})
+	})
+}
+
 // Commit joins the changes into the database. If it returns an error, the commit may still have taken effect, or may do
 // so later.
 func (s *simStore) Commit(_ context.Context, changes []store.Change) error {

@@ -98,6 +98,20 @@ func (s *Store) RuleOut(ctx context.Context, _ rules.ID) error {
 	return nil
 }
 
+// Absent implements [store.Server].
+func (s *Store) Absent(ctx context.Context, ids []rules.ID) ([]rules.ID, error) {
+	if err := s.begin(ctx, "Absent"); err != nil {
+		return nil, err
+	}
+	defer s.Unlock()
+
+	if s.Emptied() {
+		return nil, store.ErrEmptied
+	}
+	isStored := func(id rules.ID) bool { return s.Carts[id] != nil || len(s.Fragments[id]) > 0 }
+	return slices.DeleteFunc(slices.Clone(ids), isStored), nil
+}
+
 // Synchronous implements [store.Standbys]. A Database has no standby.
 func (*Store) Synchronous() bool { return false }
 
