@@ -39,6 +39,10 @@ func (c customerCarts) Peek(ctx context.Context, customer string, id rules.ID) (
 	return c.s.peek(ctx, customer, id)
 }
 
+func (c customerCarts) Absent(ctx context.Context, ids []rules.ID) []rules.ID {
+	return c.s.table.Absent(ctx, ids)
+}
+
 func (c customerCarts) Inspect(ctx context.Context, id rules.ID, customer string, token *rules.Token, seen *rules.Context) (
 	*crdt.State, error,
 ) {

@@ -50,6 +50,8 @@ func (c *memoryCarts) put(id rules.ID, state *crdt.State) {
 	c.db.Carts[id] = state
 }
 
+func (*memoryCarts) Absent(context.Context, []rules.ID) []rules.ID { return nil }
+
 func (c *memoryCarts) Peek(_ context.Context, _ string, id rules.ID) (*crdt.State, error) {
 	return c.get(id), nil
 }

@@ -130,9 +130,13 @@ func (m *Manager) eraseGeneration(
 	if err != nil {
 		return nil, err
 	}
+	absent := m.o.Carts.Absent(ctx, ids)
 	all, err := sched.Map(m.scheduler(), limit+1, append([]rules.ID{markerID}, ids...), func(id rules.ID) (*erasure, error) {
 		if id == markerID && want.Regions() == 0 {
 			return &marker, nil
+		}
+		if slices.Contains(absent, id) {
+			return nil, nil
 		}
 		if state, err := m.o.Carts.Peek(ctx, customer, id); state == nil && id != markerID {
 			return nil, err

@@ -80,9 +80,18 @@ func (m *Manager) currentCarts(
 // reducer returns the part of a state that a caller needs. A customer's carts need not fit in memory together.
 type reducer = func(*crdt.State) *crdt.State
 
-// peekAll returns the reduced state of each cart, or nil for a cart that does not exist.
+// peekAll returns the reduced state of each cart, or nil for a cart that does not exist. customer is empty unless the ids were
+// derived from it, in which case few of the carts exist.
 func (m *Manager) peekAll(ctx context.Context, customer string, ids []rules.ID, reduce reducer) ([]*crdt.State, error) {
+	var absent []rules.ID
+	if customer != "" {
+		absent = m.o.Carts.Absent(ctx, ids)
+	}
+
 	return sched.Map(m.scheduler(), sched.FanOut, ids, func(id rules.ID) (*crdt.State, error) {
+		if slices.Contains(absent, id) {
+			return nil, nil
+		}
 		state, err := m.o.Carts.Peek(ctx, customer, id)
 		if state == nil {
 			return nil, err

@@ -24,6 +24,9 @@ type Carts interface {
 	// Peek returns the durable state of any cart, or nil if it does not exist. If id may be a cart of customer that was
 	// never created, passing the customer lets Peek return nil even while a node does not respond.
 	Peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error)
+	// Absent returns some of the ids for which Peek, given their customer, would return nil. It checks them together, and so
+	// costs far less. The other ids may or may not exist.
+	Absent(ctx context.Context, ids []rules.ID) []rules.ID
 	// Inspect returns the durable state of a cart that the customer or the token may access, even if it is merged or
 	// expired. The state includes seen.
 	Inspect(ctx context.Context, id rules.ID, customer string, token *rules.Token, seen *rules.Context) (*crdt.State, error)

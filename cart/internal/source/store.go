@@ -85,11 +85,16 @@ func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	defer cancel()
 	began := s.env.Clock.Elapsed()
 	state, err := s.Load(ctx, id)
+	s.noteRead(began, IsReadFailure(err))
+	return state, err
+}
+
+// noteRead records the outcome of a read that began at the given elapsed time, and has just ended.
+func (s *Store) noteRead(began int64, failed bool) {
 	s.readLagged.Store(time.Duration(s.env.Clock.Elapsed()-began) > laggingRead)
-	if failed := IsReadFailure(err); failed != s.readFailed.Load() {
+	if failed != s.readFailed.Load() {
 		s.readFailed.Store(failed)
 	}
-	return state, err
 }
 
 // IsReadFailure reports whether an error from Load means that the read itself failed. Errors for a missing, damaged or newer
@@ -156,6 +161,26 @@ func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
 	default:
 		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
 	}
+}
+
+// Absent returns the ids that the shared store lacks, and cannot have lost by being emptied. It returns none if the store fails
+// or takes longer than LoadTimeout.
+func (s *Store) Absent(ctx context.Context, ids []rules.ID) []rules.ID {
+	if len(ids) == 0 {
+		return nil
+	}
+	limited, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
+	defer cancel()
+
+	began := s.env.Clock.Elapsed()
+	absent, err := s.Shared.Absent(limited, ids)
+	if ctx.Err() == nil { // a canceled request says nothing about the store
+		s.noteRead(began, err != nil && !errors.Is(err, store.ErrEmptied))
+	}
+	if err != nil {
+		return nil
+	}
+	return absent
 }
 
 const (
