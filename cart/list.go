@@ -134,21 +134,37 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	return f.read(ctx, s.env.Store)
 }
 
-// findOfCustomer is like find, for a search with a customer.
+var errPageFull = errors.New("cart: no further cart belongs on the page")
+
+// findOfCustomer is like find, for a search with a customer. It loads whole carts in the order of their outlines, and only until
+// the page is full.
 func (s *Service) findOfCustomer(ctx context.Context, f *filter) (carts []store.Listed, _ error) {
 	outlines, err := s.CartsOf(ctx, f.Customer)
 	if err != nil {
 		return nil, err
 	}
 
-	err = s.LoadCarts(ctx, store.IDsOf(slices.DeleteFunc(outlines, f.isOnEarlierPage)), func(c store.Listed) error {
+	outlines = slices.DeleteFunc(outlines, f.isOnEarlierPage)
+	slices.SortFunc(outlines, comparePositions)
+
+	err = s.LoadCarts(ctx, store.IDsOf(outlines), func(c store.Listed) error {
 		if !f.rejects(c) {
 			carts = f.first(append(carts, c))
 		}
+		visited := slices.IndexFunc(outlines, func(o store.Listed) bool { return o.ID == c.ID })
+		outlines = outlines[visited+1:]
+		if len(outlines) > 0 && f.endsBefore(carts, outlines[0]) {
+			return errPageFull
+		}
 		return nil
 	})
+	if errors.Is(err, errPageFull) {
+		return carts, nil
+	}
 	return carts, err
 }
+
+func comparePositions(a, b store.Listed) int { return a.Position().Compare(b.Position()) }
 
 // filter is a Search with a fixed current time and a decoded cursor.
 type filter struct {
@@ -174,7 +190,7 @@ func (f *filter) isOnEarlierPage(c store.Listed) bool {
 
 // first sorts carts, and returns at most one more than fit on the page.
 func (f *filter) first(carts []store.Listed) []store.Listed {
-	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
+	slices.SortFunc(carts, comparePositions)
 	// A store that ignores the email address returns a cart once for each spelling.
 	carts = slices.CompactFunc(carts, func(a, b store.Listed) bool { return a.ID == b.ID })
 	return slices.Delete(carts, min(len(carts), f.fitting(carts)+1), len(carts))
@@ -190,6 +206,13 @@ func (f *filter) fitting(carts []store.Listed) int {
 		size += c.Size()
 	}
 	return len(carts)
+}
+
+// endsBefore reports whether the sorted carts overflow the page before next. Their number does not prove that, because a cart that
+// was written after its outline was read has moved back in the order.
+func (f *filter) endsBefore(carts []store.Listed, next store.Listed) bool {
+	n := f.fitting(carts)
+	return n < len(carts) && comparePositions(carts[n], next) < 0
 }
 
 // read lists each matching kind of cart from the store, and merges the results. It follows each query until a cart does not

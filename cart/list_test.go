@@ -138,3 +138,70 @@ func TestListOfAPartialLocalStore(t *testing.T) {
 		wantFound(t, s, Search{Local: true}, x.id)
 	})
 }
+
+// startWithCurrencies gives the customer "ann" a cart in each of n currencies, and returns their ids in the order of their writes.
+// The Service owns no cart, so it reads the store whenever it needs one.
+func startWithCurrencies(t *testing.T, db *fakeStore, n int) (s *Service, ids []rules.ID) {
+	t.Helper()
+	peers := newFakeReplicator()
+	peers.setPeers(0)
+	o := sharedOptions(db, peers)
+	o.Placed = true
+	s, _ = startWithCustomers(t, db, o)
+
+	for _, currency := range slices.Backward(rules.Currencies()[:n]) {
+		id := new(rules.CustomerKey).CartID("ann", currency, 0)
+		executeAsAnn(t, s, id, addN("A", 1))
+		ids = append(ids, id)
+		synctest.Sleep(10 * time.Millisecond)
+	}
+	synctest.Sleep(time.Second)
+	return s, ids
+}
+
+func TestPageOfCustomerLoadsFewWholeCarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s, ids := startWithCurrencies(t, db, 40)
+
+		before := db.allLoads()
+		if _, err := s.CartsOf(t.Context(), "ann"); err != nil {
+			t.Fatal(err)
+		}
+		forOutlines := db.allLoads() - before
+
+		before = db.allLoads()
+		if _, err := s.List(t.Context(), Search{Customer: "ann", Limit: 3}); err != nil {
+			t.Fatal(err)
+		}
+		if whole := db.allLoads() - before - forOutlines; whole < 3 || whole > 8 {
+			t.Errorf("a page of 3 carts loaded %d whole carts, want 3 to 8", whole)
+		}
+
+		wantFound(t, s, Search{Customer: "ann"}, ids...)
+	})
+}
+
+// If a page ended with a cart that has just been written, its cursor would skip all older carts.
+func TestPageOfCustomerSkipsNoCartAfterConcurrentWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s, ids := startWithCurrencies(t, db, 12)
+		written, others := ids[:2], ids[2:]
+
+		afterOutline := make(map[rules.ID]int)
+		later := make(map[rules.ID]*crdt.State)
+		for i, id := range written {
+			afterOutline[id] = db.loadsOf(id) + 2
+			later[id] = author{t, 7, time.Now().Add(time.Duration(i-2) * time.Millisecond)}.apply(db.state(id), addN("A", 1))
+		}
+		db.hookLoad(func(_ context.Context, id rules.ID) error {
+			if db.loadsOf(id) == afterOutline[id] {
+				db.put(id, later[id])
+			}
+			return nil
+		})
+
+		wantFound(t, s, Search{Customer: "ann"}, slices.Concat(others, written)...)
+	})
+}
