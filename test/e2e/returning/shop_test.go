@@ -87,6 +87,7 @@ func newShop(t *testing.T) *shop {
 		"--cluster-key-file", harness.NewKey(t), "--customer-key-file", harness.NewKey(t),
 		"--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0", "--drain-time", "0s", "--flush-time", "2s",
 		"--webhook-url", others.URL + "/webhook", "--webhook-secret-file", filetest.New(t, harness.NewWebhookSecret()),
+		"--abandoned-after", "0", // otherwise a node that runs for a minute reports the old carts from the spill file
 		"--products", s.products, "--products-fallback",
 	})
 	return s
