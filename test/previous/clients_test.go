@@ -21,8 +21,7 @@ func TestGoClient(t *testing.T) {
 	root := released.Latest().Sources(t)
 	packages := []string{"api/client", "api/shop"}
 
-	const helper = "internal/testutil/sleep.go" // the release's tests use it, and this module no longer has it
-	files := map[string]string{testutil.Path(helper): filepath.Join(root, helper)}
+	files := make(map[string]string)
 	for _, pkg := range packages {
 		for _, file := range glob(t, testutil.Path(pkg), "*.go") {
 			files[file] = ""
@@ -41,11 +40,7 @@ func TestGoClient(t *testing.T) {
 }
 
 // upgradeSteps lists the changes that "Action needed" in the changelog requires of the nodes that a release's client tests start.
-var upgradeSteps = map[released.Release][]edit{
-	released.Eleventh: {
-		{"clients/js/test/hosted-payments.test.js", "startCartd(", "startCartd(`--webhook-url=http://127.0.0.1:${server.address().port}`, "},
-	},
-}
+var upgradeSteps = map[released.Release][]edit{}
 
 // TestJavaScriptClient runs the tests of the release's JavaScript client against this build's node.
 func TestJavaScriptClient(t *testing.T) {

@@ -13,15 +13,7 @@ import (
 
 // correctedResults lists the wrong results that a release's browser tests expect, with the right ones. The changelog must
 // name each correction.
-var correctedResults = map[released.Release][]edit{
-	released.Eleventh: {
-		{
-			"test/browser/elements.test.js",
-			"panel(page).getByRole('alert'), /Check your shipping address/",
-			"page.locator('[part~=field-city]'), /Use at most 255 characters/",
-		},
-	},
-}
+var correctedResults = map[released.Release][]edit{}
 
 // TestStaticShop runs the release's static shop and its tests, with the payment endpoint and with the shop's own payments.
 // The pages load the custom elements from this build's node.

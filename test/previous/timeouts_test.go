@@ -19,7 +19,8 @@ type edit struct{ file, from, to string }
 // longerTimeouts lists the timeouts in each release that a busy machine can exceed. A released test cannot be fixed, so
 // they are raised in a copy. No edit may change an assertion.
 var longerTimeouts = map[released.Release][]edit{
-	released.Eleventh: {
+	released.Twelfth: {
+		{"clients/js/test/selection.test.js", "writeTimeout: 8000", "writeTimeout: 20_000"},
 		{"clients/js/test/server.test.js", "writeTimeout: 4000", "writeTimeout: 20_000"},
 		{"clients/js/test/server-pay.test.js", "writeTimeout: 5000", "writeTimeout: 20_000"},
 		{"clients/js/test/server-scenarios.test.js", "['1h', '5s']", "['1h', '20s']"},

@@ -208,8 +208,8 @@ func hasError(log, text string) bool {
 	return false
 }
 
-// The remedy works: nodes of the latest release link with both sides, and the new node starts once the old one has left.
-func TestUpgradeThroughLatestRelease(t *testing.T) {
+// The remedy works: nodes of the release that it names link with both sides, and the new node starts once the old one has left.
+func TestUpgradeThroughIntermediateRelease(t *testing.T) {
 	forBothStores(t, func(t *testing.T, store func(...string) []string) {
 		in := newInstallation(t)
 		old := in.start(tooOld.Program(t), store()...)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,14 +22,17 @@ import (
 // directory while the ledger was down: a recent sale, and an erasure that waits for the ledger.
 func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 	forReleasesSince(t, released.Fifth, func(t *testing.T, release released.Release) {
+		// Later releases queue a deletion, which waits for a payment.
+		queuesErasures := !slices.Contains(released.Since(released.Twelfth), release)
+
 		ledger, dir := pgtest.Start(t), t.TempDir()
 		s := &shop{t: t, Merchant: harness.NewMerchant(t)}
 		d := &standalone{t: t, args: s.Args("--data-dir", dir, "--ledger-url", ledger.URL, "--database-lag", "5m")}
 		s.nodes = d.run(release.Program(t))
 		for _, step := range changesOf(t, release) {
 			deleted := s.open(s.node().Guest("EUR"), s.BackEnd)
-			if step.to == currentProgram(t) {
-				s.startAttempt(deleted, 1) // only a release's queued erasure, and not the tombstone, reaches a checkout that is being paid
+			if queuesErasures {
+				s.startAttempt(deleted, 1) // only a queued erasure, and not the tombstone, reaches a checkout that is being paid
 			}
 			standby := ledger.Standby(t)
 			standby.Promote(t)

@@ -34,7 +34,7 @@ func TestUpgradeRollingShop(t *testing.T) {
 		})
 		t.Run("region with only the required settings", func(t *testing.T) {
 			t.Parallel()
-			testInitializedRegion(t, release, "CARTD_PRODUCTS_STOCK", "CARTD_SEPARATE_GUEST_ORDERS", "CARTD_MAX_QUEUE_DELAY")
+			testInitializedRegion(t, release, "CARTD_MAX_QUEUE_DELAY")
 		})
 	})
 }
@@ -171,7 +171,10 @@ func (s *initializedShop) sellAcross(restart func()) {
 		s.turn = first
 		filled = append(filled, s.fillCart())
 		opened = append(opened, s.openAsGuest(s.fillCart()))
-		paying = append(paying, s.startPayment(s.openAsGuest(s.fillCart())))
+
+		p := s.openAsGuest(s.fillCart())
+		s.pay(p, "card", 1)
+		paying = append(paying, p)
 	}
 
 	restart()
@@ -181,7 +184,8 @@ func (s *initializedShop) sellAcross(restart func()) {
 		opened = append(opened, s.openAsGuest(p))
 	}
 	for _, p := range opened {
-		paying = append(paying, s.startPayment(p))
+		s.pay(p, "card", 1)
+		paying = append(paying, p)
 	}
 	for _, p := range paying {
 		s.bank.charge(p, 1)
@@ -208,30 +212,6 @@ func (s *initializedShop) openAsGuest(p purchase) purchase {
 	return p
 }
 
-// startPayment starts the payment of p, and returns the purchase that is being paid. If the latest release ignores the sales
-// limit, its checkouts have no hold, and this build refuses to start their payments. A new checkout there must succeed.
-func (s *initializedShop) startPayment(p purchase) purchase {
-	s.t.Helper()
-	if s.releaseAppliesLimits() {
-		s.pay(p, "card", 1)
-		return p
-	}
-
-	at := &initializedShop{shop: &shop{t: s.t, nodes: []*harness.Process{s.node()}}}
-	first := at.succeed("POST", p.path()+"/pay", `{"fields":{"method":"card"}}`, p.cart.As...)
-	if harness.Decode[struct{ Status string }](s.t, first).Status == "closed" {
-		s.t.Logf("checkout %s must be opened again", p.id)
-		p = at.openAsGuest(p)
-	}
-
-	at.pay(p, "card", 1)
-	return p
-}
-
-func (s *initializedShop) releaseAppliesLimits() bool {
-	return s.settings["CARTD_PRODUCTS_STOCK"] != ""
-}
-
 // wantAllSold checks that every purchase is an order, and has reached the shop with its total and its address.
 func (s *initializedShop) wantAllSold() {
 	s.t.Helper()
@@ -242,9 +222,6 @@ func (s *initializedShop) wantAllSold() {
 		}
 	}
 
-	if !s.releaseAppliesLimits() {
-		return
-	}
 	limits := s.succeed("GET", "/v1/sales-limits", "", s.Office...)
 	items := harness.Decode[struct{ Items []struct{ Sold int } }](s.t, limits).Items
 	if want := 2 * len(s.sold); len(items) != 1 || items[0].Sold != want {

@@ -51,8 +51,10 @@ var (
 	Tenth = Release{Version: "0.10.0", Commit: "7896022", MaxWire: 7, Toolchain: go126}
 	// Eleventh is the first release that was built with Go 1.27.
 	Eleventh = Release{Version: "0.11.0", Commit: "de443c6", MaxWire: 7, Toolchain: go127}
+	// Twelfth adds MCP 2026-07-28, queued deletions and a sale's country, and replaces unsafe defaults.
+	Twelfth = Release{Version: "0.12.0", Commit: "cc22f60", MaxWire: 8, Toolchain: go127}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh}
+	All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, Eleventh, Twelfth}
 )
 
 // Latest returns the newest release, which is the one before this build.
