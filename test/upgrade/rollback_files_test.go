@@ -22,7 +22,7 @@ import (
 // directory while the ledger was down: a recent sale, and an erasure that waits for the ledger.
 func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 	forReleasesSince(t, released.Fifth, func(t *testing.T, release released.Release) {
-		// Later releases queue a deletion, which waits for a payment.
+		// Later releases queue a deletion, which waits for a payment. TestUpgradeRollbackQueuedDeletion covers that file.
 		queuesErasures := !slices.Contains(released.Since(released.Twelfth), release)
 
 		ledger, dir := pgtest.Start(t), t.TempDir()
@@ -56,6 +56,70 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 				return a.Status == http.StatusOK && harness.Decode[client.Checkout](t, a).State == client.CheckoutStateCompleted
 			})
 			s.awaitErased(deleted, client.CheckoutStateOpen)
+		}
+	})
+}
+
+// TestUpgradeRollbackQueuedDeletion checks that this build and a release finish a back end's deletion that the other has queued.
+// The node crashes while its database is down, so only the queue's file has the deletion.
+func TestUpgradeRollbackQueuedDeletion(t *testing.T) {
+	forReleasesSince(t, released.Twelfth, func(t *testing.T, release released.Release) {
+		for _, step := range changesOf(t, release) {
+			t.Run(step.name, func(t *testing.T) {
+				database := pgtest.Start(t)
+				s := &shop{t: t, Merchant: harness.NewMerchant(t)}
+				d := &standalone{t: t, args: s.Args("--data-dir", t.TempDir(), "--database-url", database.URL), crashes: true}
+				s.nodes = d.run(step.from)
+				p := s.open(s.node().Guest("EUR"), s.BackEnd)
+
+				database.Stop(t)
+				deleted := s.node().Must("DELETE", p.cart.Path(), "", s.Office...)
+				if got := deleted.Header.Get("Cart-Erasure"); got != "queued" {
+					t.Fatalf("the deletion got %d with Cart-Erasure %q, want queued: %s", deleted.Status, got, deleted.Body)
+				}
+				d.stop()
+
+				database.Restart(t)
+				s.nodes = d.run(step.to)
+				harness.Await(t, "the checkout has lost its email", func() bool { return s.checkout(p).Email == nil })
+			})
+		}
+	})
+}
+
+// TestUpgradeRollbackQueuedMerges checks that this build and a release record the merges of customers that the other has queued,
+// except that of a customer whom another node has erased since.
+func TestUpgradeRollbackQueuedMerges(t *testing.T) {
+	forReleasesSince(t, released.Twelfth, func(t *testing.T, release released.Release) {
+		for _, step := range changesOf(t, release) {
+			t.Run(step.name, func(t *testing.T) {
+				ledger := pgtest.Start(t)
+				s := &shop{t: t, Merchant: harness.NewMerchant(t)}
+				args := s.Args("--database-url", pgtest.New(t), "--ledger-url", ledger.URL)
+				d := &standalone{t: t, args: slices.Concat(args, []string{"--data-dir", t.TempDir()}), crashes: true}
+				s.nodes = d.run(step.from)
+
+				// The customers have no carts, so only the queue's file links them.
+				ledger.Stop(t)
+				s.succeed("POST", harness.CustomerPath("cyrus")+"/merge", `{"from_customer_id":"cy"}`, s.BackEnd...)
+				s.succeed("POST", harness.CustomerPath("diana")+"/merge", `{"from_customer_id":"di"}`, s.BackEnd...)
+				d.stop()
+
+				ledger.Restart(t)
+				other := &standalone{t: t, args: args}
+				s.nodes = other.run(step.from)
+				s.succeed("DELETE", harness.CustomerPath("cy"), "", s.Office...)
+				other.stop()
+
+				s.nodes = d.run(step.to)
+				mergedInto := func(customer string) string {
+					return s.succeed("GET", harness.CustomerPath(customer), "", s.Office...).Header.Get("Cart-Merged-Into")
+				}
+				harness.Await(t, "the last queued merge is recorded", func() bool { return mergedInto("di") == "diana" })
+				if got := mergedInto("cy"); got != "" {
+					t.Errorf("the erased customer is recorded as merged into %q", got)
+				}
+			})
 		}
 	})
 }

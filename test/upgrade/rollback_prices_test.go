@@ -37,3 +37,32 @@ func testHeldPrice(t *testing.T, release released.Release) {
 		}
 	}
 }
+
+// TestUpgradeRollbackWithdrawnProduct checks that this build and a release know which lines of each other's checkouts have the
+// catalog's price. Only those lines prevent a payment once their product is withdrawn.
+func TestUpgradeRollbackWithdrawnProduct(t *testing.T) {
+	forReleasesSince(t, released.Twelfth, func(t *testing.T, release released.Release) {
+		s := &shop{t: t, Merchant: harness.NewMerchant(t)}
+		args := s.Args("--data-dir", t.TempDir())
+		d := &standalone{t: t}
+		runWithMug := func(status, program string) {
+			products := filetest.New(t, "sku,price,currency,status\nTEE,25.00,EUR,active\nMUG,12.00,EUR,"+status+"\n")
+			d.args = slices.Concat(args, []string{"--products", products})
+			s.nodes = d.run(program)
+		}
+
+		for _, step := range changesOf(t, release) {
+			runWithMug("active", step.from)
+			byBackEnd := s.open(s.node().Guest("EUR"), s.BackEnd) // its price differs from the file's
+
+			c := s.node().Guest("EUR")
+			added := s.node().Operate(c, "add", "MUG", 2)
+			opened := s.succeed("POST", c.Path()+"/checkout", opening, slices.Concat(contextOf(added), s.BackEnd)...)
+			byCatalog := purchase{id: opened.Cart.ID}
+
+			runWithMug("draft", step.to)
+			s.wantNoPayment(byCatalog)
+			s.startAttempt(byBackEnd, 1)
+		}
+	})
+}

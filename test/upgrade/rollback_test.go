@@ -30,7 +30,7 @@ func TestUpgradeRollbackPaymentsAndAgents(t *testing.T) {
 	forReleasesSince(t, released.Sixth, func(t *testing.T, release released.Release) {
 		b := startBank(t)
 		args := append(agentArgs(t), "--payment-url", b.url)
-		testRollback(t, release, slices.Concat(agentStories, b.storiesOf(release)), args...)
+		testRollback(t, release, slices.Concat(agentStoriesOf(release), b.storiesOf(release)), args...)
 	})
 }
 
@@ -77,6 +77,11 @@ func testRollback(t *testing.T, release released.Release, stories []story, args 
 				for _, sequel := range sequels {
 					sequel()
 				}
+
+				for _, check := range s.lateChecks {
+					check()
+				}
+				s.lateChecks = nil
 			}
 		})
 	}

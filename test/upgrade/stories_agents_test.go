@@ -4,19 +4,23 @@ package upgrade
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
 
-// agentStories need the flags of agentArgs.
-var agentStories = []story{
-	(*shop).agentLinkIsClaimedLater,
-	(*shop).agentAndGuestShareACart,
-	(*shop).guestBuysAgentCart,
+// agentStoriesOf returns a release's stories that need the flags of agentArgs.
+func agentStoriesOf(release released.Release) []story {
+	all := []story{(*shop).agentLinkIsClaimedLater, (*shop).agentAndGuestShareACart, (*shop).guestBuysAgentCart}
+	if slices.Contains(released.Since(released.Twelfth), release) {
+		all = append(all, (*shop).agentKeepsStatelessMCP)
+	}
+	return all
 }
 
 func agentArgs(t *testing.T) []string {
@@ -69,6 +73,51 @@ func (s *shop) guestBuysAgentCart() func() {
 		update()
 		s.awaitQuantities(c, harness.Quantities{"MUG": 1})
 	}
+}
+
+// agentKeepsStatelessMCP checks that the next release still offers MCP 2026-07-28, and serves a cart that was created with it.
+func (s *shop) agentKeepsStatelessMCP() func() {
+	created := s.callTool("create_cart", `"cart":{"line_items":[{"item":{"id":"MUG"},"quantity":2}]}`)
+	return func() {
+		harness.Await(s.t, "the nodes offer MCP "+statelessMCP, func() bool {
+			return strings.Contains(string(s.callMCP("server/discover", "", "").Body), statelessMCP)
+		})
+
+		got := s.callTool("get_cart", fmt.Sprintf(`"id":%q`, created.ID))
+		if len(got.LineItems) != 1 || got.LineItems[0].Quantity != 2 {
+			s.t.Errorf("got the cart %+v, want two mugs", got)
+		}
+	}
+}
+
+const statelessMCP = "2026-07-28"
+
+// callMCP sends a request of the stateless version of MCP. params is empty, or has JSON members that each end in a comma.
+func (s *shop) callMCP(method, tool, params string) harness.Response {
+	s.t.Helper()
+	const meta = `{"io.modelcontextprotocol/protocolVersion":"` + statelessMCP + `","io.modelcontextprotocol/clientCapabilities":{}}`
+	body := fmt.Sprintf(`{"jsonrpc":"2.0","id":"1","method":%q,"params":{%s"_meta":%s}}`, method, params, meta)
+	return s.succeed("POST", "/ucp/2026-08-25/mcp", body, "MCP-Protocol-Version", statelessMCP, "Mcp-Method", method, "Mcp-Name", tool)
+}
+
+// toolCart is the cart in the result of an MCP tool.
+type toolCart struct {
+	ID        string
+	LineItems []struct{ Quantity int } `json:"line_items"`
+}
+
+// callTool calls an MCP tool that returns a cart. arguments has JSON members.
+func (s *shop) callTool(tool, arguments string) toolCart {
+	s.t.Helper()
+	const meta = `{"ucp-agent":{"profile":"http://127.0.0.1/agent.json"}}`
+	a := s.callMCP("tools/call", tool, fmt.Sprintf(`"name":%q,"arguments":{"meta":%s,%s},`, tool, meta, arguments))
+
+	type result struct{ StructuredContent toolCart }
+	c := harness.Decode[struct{ Result result }](s.t, a).Result.StructuredContent
+	if c.ID == "" { // MCP reports errors with status 200
+		s.t.Fatalf("%s: %s", tool, a.Body)
+	}
+	return c
 }
 
 const agentCarts = "/ucp/2026-08-25/carts"

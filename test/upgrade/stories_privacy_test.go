@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"crypto/rand"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -111,5 +112,114 @@ func (s *shop) uncertainOrderSurvivesAnErasure() func() {
 		if c := s.checkout(p); c.ShippingAddress == nil {
 			s.t.Errorf("the order %+v has lost its address", c)
 		}
+	}
+}
+
+// erasedSaleKeepsItsCountry checks that a sale keeps its country, whichever release erases its address.
+func (s *shop) erasedSaleKeepsItsCountry() func() {
+	sell := func() purchase {
+		p := s.open(s.node().Guest("EUR"), s.BackEnd)
+		s.payOnSecondAttempt(p)
+		return p
+	}
+	before, after := sell(), sell()
+	s.eraseCheckout(before)
+
+	erase := sync.OnceFunc(func() { s.eraseCheckout(after) })
+	return func() {
+		erase()
+		for _, p := range []purchase{before, after} {
+			c := s.checkout(p)
+			isErased := c.Erased != nil && *c.Erased && c.ShippingAddress == nil
+			if !isErased || !pointsTo(c.Country, "DE") {
+				s.t.Errorf("the checkout is %+v, want it erased, with the country DE", c)
+			}
+		}
+	}
+}
+
+// erasedCheckoutStartsNoPayment checks that the next release takes no money for an open checkout that has lost its address.
+func (s *shop) erasedCheckoutStartsNoPayment() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.eraseCheckout(p)
+	return func() { s.wantNoPayment(p) }
+}
+
+// erasureRemovesAnEngraving checks that the next release erases a sale's line options by default.
+func (s *shop) erasureRemovesAnEngraving() func() {
+	const ring = `{"sku":"RING","options":{"engraving":"For Zed"},"unit_price":{"amount":0,"currency":"EUR"}}`
+	c := s.node().Guest("EUR")
+	s.node().Insist("POST", c.Path()+"/line-items", ring, s.BackEnd...)
+	s.awaitQuantities(c, harness.Quantities{"RING": 1})
+	p := s.open(c, s.BackEnd)
+	s.payOnSecondAttempt(p)
+
+	hasEngraving := func() bool {
+		return strings.Contains(string(s.succeed("GET", p.path(), "", s.BackEnd...).Body), "For Zed")
+	}
+	erase := sync.OnceFunc(func() {
+		if !hasEngraving() {
+			s.t.Errorf("checkout %s has lost its engraving before the erasure", p.id)
+		}
+
+		harness.Await(s.t, "an erasure finds the order delivered", func() bool {
+			return s.eraseCheckout(p).Header.Get("Cart-Options-Kept") == ""
+		})
+	})
+	return func() {
+		erase()
+		if hasEngraving() {
+			s.t.Errorf("the erased checkout %s still has its engraving", p.id)
+		}
+	}
+}
+
+// guestOrderStaysSeparate checks that the next release does not give a guest's order to the customer who logged in afterward.
+func (s *shop) guestOrderStaysSeparate() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.payOnSecondAttempt(p)
+	s.awaitQuantities(p.cart, nil)
+
+	s.node().Operate(p.cart, "add", "TEE", 1)
+	s.awaitQuantities(p.cart, harness.Quantities{"TEE": 1})
+	customer, own := s.logIn()
+	s.node().Merge(p.cart, own)
+
+	return func() {
+		s.awaitQuantities(own, harness.Quantities{"TEE": 1})
+		if got := s.export(customer).Checkouts; len(got) > 0 {
+			s.t.Errorf("the customer's export has the guest's checkouts %+v", got)
+		}
+	}
+}
+
+// backEndDeletesWhilePaymentSucceeds checks that the next release delivers an order with its address, and only then finishes
+// a back end's deletion of the cart.
+func (s *shop) backEndDeletesWhilePaymentSucceeds() func() {
+	p := s.open(s.node().Guest("EUR"), s.BackEnd)
+	s.startAttempt(p, 1)
+	s.succeed("DELETE", p.cart.Path(), "", s.BackEnd...)
+
+	return func() {
+		s.complete(p, 1)
+		if order := s.inbox.await(p.id); !hasPersonalData(order) {
+			s.t.Errorf("the shop received %+v, want an order with its personal data", order)
+		}
+
+		s.lateChecks = append(s.lateChecks, func() { s.awaitErased(p, client.CheckoutStateCompleted) })
+	}
+}
+
+func (s *shop) eraseCheckout(p purchase) harness.Response {
+	s.t.Helper()
+	return s.succeed("POST", p.path()+"/erase", "", s.Office...)
+}
+
+// wantNoPayment checks that the purchase's checkout can start no payment attempt.
+func (s *shop) wantNoPayment(p purchase) {
+	s.t.Helper()
+	rejected := harness.Expect(s.t, http.StatusConflict, s.node(), "POST", p.path()+"/payments", "", s.BackEnd...)
+	if rejected.Problem.Type != "/problems/checkout-closed" {
+		s.t.Errorf("a payment of checkout %s got %s, want checkout-closed", p.id, rejected.Body)
 	}
 }

@@ -30,8 +30,18 @@ func storiesOf(release released.Release) []story {
 		return slices.Concat(storiesSinceFifth, stories)
 	case released.Sixth, released.Seventh:
 		return slices.Concat(storiesSinceSixth, storiesSinceFifth, stories)
+	case released.Eighth, released.Ninth, released.Tenth, released.Eleventh:
+		return slices.Concat(storiesSinceEighth, storiesSinceSixth, storiesSinceFifth, stories)
 	}
-	return slices.Concat(storiesSinceEighth, storiesSinceSixth, storiesSinceFifth, stories)
+	return slices.Concat(storiesSinceTwelfth, storiesSinceEighth, storiesSinceSixth, storiesSinceFifth, stories)
+}
+
+var storiesSinceTwelfth = []story{
+	(*shop).erasedSaleKeepsItsCountry,
+	(*shop).erasedCheckoutStartsNoPayment,
+	(*shop).erasureRemovesAnEngraving,
+	(*shop).guestOrderStaysSeparate,
+	(*shop).backEndDeletesWhilePaymentSucceeds,
 }
 
 var storiesSinceEighth = []story{
@@ -80,6 +90,9 @@ type shop struct {
 	inbox *inbox
 	nodes []*harness.Process
 	turn  int
+
+	// lateChecks run after all sequels of a change, so that several stories share one wait for a background job.
+	lateChecks []func()
 }
 
 // node returns the nodes in turn, as a load balancer would.
