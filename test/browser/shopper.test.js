@@ -64,7 +64,7 @@ inBrowser('a tab of the previous release and a new one lose no queued change', o
   const device = await otherDevice(page);
   const old = await page.context().newPage();
   pages.set('/previous', '<!doctype html><title>Previous release</title>');
-  await old.route('**/released.js', (route) => route.fulfill({ path: `${import.meta.dirname}/../../clients/js/test/released/de443c6.js` }));
+  await old.route('**/released.js', (route) => route.fulfill({ path: `${import.meta.dirname}/../../clients/js/test/released/cc22f60.js` }));
   await old.goto('/previous');
   const oldCart = await old.evaluateHandle(async (url) => (await import('/released.js')).openCart({ url, currency: 'EUR' }), node);
 
@@ -77,7 +77,7 @@ inBrowser('a tab of the previous release and a new one lose no queued change', o
   // The old tab drains the queue alone.
   await page.goto('/previous');
   await old.unroute(`${node}/v1/**`);
-  await expectLines(device, ['1 BOWL', '1 MUG', '2 WRAP']);
+  await expectLines(device, ['1 BOWL', '1 MUG saved', '2 WRAP']);
   await page.unrouteAll();
   await page.goto(visit.path);
   await expectLines(device, ['1 BOWL', '1 MUG saved', '2 WRAP']);

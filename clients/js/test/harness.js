@@ -73,7 +73,7 @@ export async function startProxy(t, cartd) {
   const server = createServer(async (incoming, outgoing) => {
     const { url, method, headers } = incoming;
     if (url.startsWith('/node_modules/')) return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(join(app, url)));
-    if (url === '/released.js') return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(new URL('released/de443c6.js', import.meta.url)));
+    if (url === '/released.js') return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(new URL('released/cc22f60.js', import.meta.url)));
     if (!url.startsWith('/v1/')) return outgoing.writeHead(200, { 'Content-Type': 'text/html' }).end(`<script type="importmap">${JSON.stringify({ imports })}</script>`);
     const body = await text(incoming).catch(() => '');
     const sent = JSON.parse(body || '{}');

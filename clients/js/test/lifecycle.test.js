@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { quantities, startProxy, until } from './harness.js';
-import * as earliest from './released/93647b8.js';
-import * as released from './released/de443c6.js';
+import * as second from './released/93647b8.js';
+import * as released from './released/cc22f60.js';
+import * as eleventh from './released/de443c6.js';
 import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
 const core = await installed('cartd-client');
@@ -182,7 +183,7 @@ test("a customer cart that was opened by its key stays if cartd's id is not the 
   }
 });
 
-for (const [name, release] of [['0.2.0', earliest], ['the previous release', released]]) {
+for (const [name, release] of [['0.2.0', second], ['0.11.0', eleventh], ['the previous release', released]]) {
   test(`the queue that ${name} stored is sent`, async (t) => {
     const options = browser();
     await leaveQueue(t, options, (cart) => [cart.add({ ...mug, quantity: 3 }), cart.decrement(mug), cart.add(tee), cart.remove(tee)], release);
@@ -238,6 +239,14 @@ for (const [name, issue, want] of [
     });
   }
 }
+
+test("a change to a line's metadata that the previous release queued is sent", async (t) => {
+  const options = browser();
+  await leaveQueue(t, options, (cart) => [cart.add(mug), mark(cart, { a: '1' })], released);
+  const cart = await open(t, options);
+  await cart.refresh();
+  assert.deepEqual(metadataOf(await cartd.backEnd('GET', `/carts/${cart.key.id}`)), { MUG: { a: '1' } });
+});
 
 test("a queued change to a line's metadata survives a login in a tab of the previous release", async (t) => {
   const [options, as] = [browser(), customer()];

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { quantities, until } from './harness.js';
-import * as released from './released/de443c6.js';
+import * as released from './released/cc22f60.js';
 import { startShop } from './server-harness.js';
 import { customer, hasProblem, installed, startCartd } from './shop-harness.js';
 
