@@ -26,25 +26,39 @@ const runbook = "docs/operations.md"
 // releasedAlertAnchors are the runbook's anchors that the alert rules of earlier releases link to. Operators keep their
 // copy of those rules across upgrades.
 var releasedAlertAnchors = strings.Fields(`
-	a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-file-cannot-be-reloaded a-file-is-no-good
-	a-handover-does-not-finish a-node-does-not-become-ready a-node-is-lost a-payment-stays-pending a-peer-lags
+	a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-copy-of-the-ledger-is-in-use
+	a-file-cannot-be-reloaded a-file-is-no-good a-handover-does-not-finish a-node-does-not-become-ready a-node-is-lost
+	a-node-is-overloaded a-payment-stays-pending a-peer-lags a-refund-fails a-refund-is-withheld
 	a-region-cannot-be-reached a-region-is-being-filled a-region-lags a-stored-cart-is-damaged
 	carts-are-under-replicated checkout-is-unavailable customers-are-not-served disk-space-is-running-low
-	items-were-sold-twice metrics-are-missing no-metrics-come nodes-differ-in-their-endpoints nothing-is-sold
-	requests-are-slow requests-fail room-is-running-out slots-are-held-for-long slots-have-too-few-owners
-	slots-lack-owners sold-items-stay-in-a-cart something-was-sold-twice the-database-is-down the-database-is-slow
-	the-database-refuses the-database-rejects-writes-or-logins the-database-was-emptied the-disk-is-full
-	the-ledger-is-lost the-peer-ports-refuse-something the-peer-ports-reject-traffic the-shops-endpoint-fails
-	two-regions-have-one-name webhooks-are-not-delivered writes-are-refused writes-are-rejected`)
+	items-were-sold-twice memory-is-full metrics-are-missing no-metrics-come nodes-differ-in-their-endpoints
+	nothing-is-sold requests-are-slow requests-fail room-is-running-out slots-are-held-for-long
+	slots-have-too-few-owners slots-lack-owners sold-items-stay-in-a-cart something-was-sold-twice the-database-is-down
+	the-database-is-slow the-database-refuses the-database-rejects-writes-or-logins the-database-was-emptied
+	the-disk-is-full the-ledger-is-lost the-peer-ports-refuse-something the-peer-ports-reject-traffic
+	the-shops-endpoint-fails two-database-servers-accept-writes two-regions-have-one-name webhooks-are-not-delivered
+	writes-are-refused writes-are-rejected`)
 
 // releasedMessageLinks are the pages and sections that earlier releases name in their messages, help and deployment files.
 var releasedMessageLinks = []string{
 	"docs/backup.md#moving-to-postgresql",
+	"docs/cluster.md",
 	"docs/configuration.md",
 	"docs/deployment.md#kubernetes",
+	"docs/first-shop.md",
 	"docs/install.md#a-region-with-compose",
 	"docs/kubernetes.md#without-helm",
 	"docs/login.md",
+	"docs/one-server.md",
+	"docs/payments.md",
+	"docs/postgresql.md#connections",
+	"docs/recovery.md#the-ledger-has-lost-sales",
+	"docs/reference/database.md#tls",
+	"docs/reference/deployment.md#a-pod-stays-pending",
+	"docs/reference/network.md",
+	"docs/reference/privacy.md",
+	"docs/regions.md",
+	"docs/upgrading.md#from-0110",
 }
 
 const (
