@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -21,7 +22,11 @@ func slowCommitter(t *testing.T, perCommit time.Duration) (c *Committer, sizes *
 
 	c = New(o)
 	go c.Run()
-	t.Cleanup(func() { c.Close(t.Context()) })
+	t.Cleanup(func() {
+		if err := c.Close(context.Background()); err != nil {
+			t.Errorf("Close: %v", err)
+		}
+	})
 	synctest.Wait()
 	return c, sizes
 }

@@ -16,7 +16,7 @@ const (
 	// before the next one.
 	Window = 2 * RoundEvery
 
-	// The pause is the time that a node currently needs for a round, from RoundEvery to MaxPause.
+	// MaxPause limits the pause, which is the time that a node currently needs for a round, but at least RoundEvery.
 	MaxPause = 2 * time.Second
 	// takeoverPauses is how many pauses each owner leaves to the one before it. That one needs up to two, and then has to
 	// announce the save. The delay follows the pause, or an overloaded database would get each row from every owner.
@@ -41,6 +41,7 @@ type Queue[C any] struct {
 	mu          sync.Mutex
 	entries     []Entry
 	roundAt     int64  // when the next round is due, or never
+	takenAt     int64  // when the last round began
 	inspecting  int    // sets of entries that have left the queue and are being processed
 	scheduled   uint64 // the number of entries ever added
 	expeditedAt int64  // carts that were already dirty at this time do not wait for a round
@@ -102,6 +103,8 @@ func (q *Queue[C]) Add(id rules.ID, since int64) {
 
 func (q *Queue[C]) pushLocked(e Entry) {
 	_, due := q.timesLocked(e)
+	due = max(due, q.takenAt+int64(Tick)) // a round visits all entries, so overdue carts must not start one each
+
 	q.entries = append(q.entries, e)
 	q.roundAt = min(q.roundAt, due)
 	q.wakeByLocked(due)
@@ -137,7 +140,7 @@ func (q *Queue[C]) TakeRound(now int64) (round []Entry) {
 	defer q.mu.Unlock()
 
 	q.inspecting++
-	q.roundAt = never
+	q.roundAt, q.takenAt = never, q.elapsed()
 	q.entries = slices.DeleteFunc(q.entries, func(e Entry) bool {
 		ready, due := q.timesLocked(e)
 		if ready > now {

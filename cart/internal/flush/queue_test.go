@@ -148,3 +148,13 @@ func TestHedgesAreOnTime(t *testing.T) {
 		}
 	}
 }
+
+// After a slow commit, each cart that has changed meanwhile is queued when it is already overdue.
+func TestOverdueCartsShareARound(t *testing.T) {
+	q := newTestQueue()
+	q.takeRanks(0)
+	q.Add(rules.ID{0}, q.now-int64(time.Second))
+	if q.RoundDue(q.now) || !q.RoundDue(q.now+int64(Tick)) {
+		t.Errorf("the round is due after %v, want %v", time.Duration(q.roundAt-q.now), Tick)
+	}
+}

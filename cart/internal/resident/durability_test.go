@@ -61,7 +61,11 @@ func TestWriteWaitsWhileTheDatabaseCommits(t *testing.T) {
 		table := start(t, source.Options{Shared: db, Replicator: newStubPeers(0)}, Options{})
 		var other sync.WaitGroup
 		defer other.Wait()
-		other.Go(func() { table.Create(t.Context(), rules.NewID(), 1, firstOutcome(t, 1), store.Default) })
+		other.Go(func() {
+			if _, _, err := table.Create(t.Context(), rules.NewID(), 1, firstOutcome(t, 1), store.Default); err != nil {
+				t.Errorf("the other cart: %v", err)
+			}
+		})
 		synctest.Wait() // until its commit has begun
 		const otherCommit = flush.GiveUpAfter - flush.Tick
 		time.AfterFunc(otherCommit, func() { db.gate <- struct{}{} })
