@@ -61,6 +61,28 @@ func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.
 	}
 }
 
+// usualLoad is the result of a system at benchRate. CPU times are in µs per request, and include the system's idle work.
+type usualLoad struct {
+	*loadResult
+	nodes, stores float64
+}
+
+func (u usualLoad) total() float64 { return u.nodes + u.stores }
+
+// measureUsualLoad puts the system under a load of benchRate. The warm-up leaves as many unsaved changes as the measurement does.
+func (s system) measureUsualLoad(l *load, do call) usualLoad {
+	awaitSaved(s.nodes) // or the result would include saving an earlier load
+	l.wakeCarts()
+	l.openLoop(do, benchRate, 2*warmUp)
+
+	nodesBefore, storesBefore := s.cpu(l.tb)
+	res := l.openLoop(do, benchRate, max(*benchDuration, steadyPeriod))
+	nodes, stores := s.cpu(l.tb)
+
+	perCall := 1e6 / float64(res.completed)
+	return usualLoad{res, (nodes - nodesBefore) * perCall, (stores - storesBefore) * perCall}
+}
+
 // awaitSaved waits until the nodes have saved all acknowledged writes and their stores have no pending work.
 func awaitSaved(nodes []*harness.Process) {
 	tick := time.Tick(250 * time.Millisecond) // poll slowly, because status requests use the node's CPU

@@ -29,13 +29,26 @@ const busyRate = 5000
 // mixSample holds the measurements of one setup under keyedMix.
 type mixSample struct {
 	cost
-	busy, light           *loadResult // at busyRate and benchRate
-	nodeCores, storeCores float64     // in use at busyRate
-	memory                float64     // peak of the largest node, in MiB
+	busy                  *loadResult // at busyRate
+	usual                 usualLoad
+	nodeCores, storeCores float64 // in use at busyRate
+	memory                float64 // peak of the largest node, in MiB
 }
 
 // total returns the CPU time of all processes for a request at the maximum rate, in µs.
 func (t mixSample) total() float64 { return t.nodes + t.stores }
+
+// usualTotal is like total, at benchRate.
+func (t mixSample) usualTotal() float64 { return t.usual.total() }
+
+// usualRatios compares the CPU times of two setups at benchRate in each round.
+func usualRatios(ours, other []mixSample) []float64 {
+	var ratios []float64
+	for round, t := range ours {
+		ratios = append(ratios, t.usualTotal()/other[round].usualTotal())
+	}
+	return ratios
+}
 
 // cpuRatios compares the CPU times of two setups in each round. Dividing each by the handler's time in the same period
 // cancels out the machine's varying speed.
@@ -62,17 +75,21 @@ func measureMix(b *testing.B, res *results) {
 		a := measurement{name: fmt.Sprintf("keyed mix, %s vs. %s: CPU time", ours.name, other.name), unit: "×", limit: limit}
 		a.values = cpuRatios(all[ours.name], all[other.name])
 		a.baseline = fmt.Sprintf("%.0f µs", harness.SpreadOf(each(all[other.name], mixSample.total)).Middle)
-		res.measurements = append(res.measurements, a)
+
+		usual := measurement{name: "the same at 1,000/s", unit: "×", values: usualRatios(all[ours.name], all[other.name])}
+		usual.baseline = fmt.Sprintf("%.0f µs", harness.SpreadOf(each(all[other.name], mixSample.usualTotal)).Middle)
+		res.measurements = append(res.measurements, a, usual)
 	}
 	compare(cartdAlone, onRedis, 0.9)
 	compare(cartdOnPostgres, onPostgres, 0.45)
-	compare(cartdRegion, onPostgres, 0.7)
+	compare(cartdRegion, onPostgres, 0.5)
 
-	details := harness.Grid{{"keyed mix"}, {"CPU time against Redis"}}
+	details := harness.Grid{{"keyed mix"}, {"CPU time against Redis"}, {"the same at 1,000/s"}}
 	for _, s := range mixSetups {
 		againstRedis := harness.SpreadOf(cpuRatios(all[s.name], all[onRedis.name]))
 		details[0] = append(details[0], s.name)
 		details[1] = append(details[1], againstRedis.Text("×"))
+		details[2] = append(details[2], harness.SpreadOf(usualRatios(all[s.name], all[onRedis.name])).Text("×"))
 	}
 	for _, line := range []struct {
 		name string
@@ -83,8 +100,10 @@ func measureMix(b *testing.B, res *results) {
 		{"of which the database, µs", func(t mixSample) float64 { return t.stores }},
 		{"of the handler in the same period, µs", func(t mixSample) float64 { return t.baseline }},
 		{"of the load generator, µs", func(t mixSample) float64 { return t.client }},
-		{"at 1,000/s: p50, ms", func(t mixSample) float64 { return msAt(t.light.latencies, 50) }},
-		{"p99, ms", func(t mixSample) float64 { return msAt(t.light.latencies, 99) }},
+		{"at 1,000/s: CPU time of all processes, µs", mixSample.usualTotal},
+		{"of which the database, µs", func(t mixSample) float64 { return t.usual.stores }},
+		{"p50, ms", func(t mixSample) float64 { return msAt(t.usual.latencies, 50) }},
+		{"p99, ms", func(t mixSample) float64 { return msAt(t.usual.latencies, 99) }},
 		{"at 5,000/s: p50, ms", func(t mixSample) float64 { return msAt(t.busy.latencies, 50) }},
 		{"p99, ms", func(t mixSample) float64 { return msAt(t.busy.latencies, 99) }},
 		{"cores that the nodes use", func(t mixSample) float64 { return t.nodeCores }},
@@ -101,14 +120,10 @@ func measureMix(b *testing.B, res *results) {
 }
 
 // measureMixSample measures a system in its steady state, and then kills it.
-//
-// A node saves a cart once per interval, however many writes it had. Saving everything after a shorter burst would
-// charge that burst with the saves of a whole interval, and stopping before the first save would charge it with none.
-// So each measurement begins with a backlog of unsaved changes, and lasts at least one interval.
 func measureMixSample(b *testing.B, s system, baseline *harness.Process) (t mixSample) {
 	b.Helper()
 	defer s.kill(b)
-	d := max(*benchDuration, maxSaveInterval)
+	d := max(*benchDuration, steadyPeriod)
 	l := &load{tb: b, targets: targetsOf(s.nodes...)}
 	l.prepare(benchCarts)
 	l.closedLoop(keyedMix, warmUp)
@@ -119,9 +134,7 @@ func measureMixSample(b *testing.B, s system, baseline *harness.Process) (t mixS
 	nodes, stores := s.cpu(b)
 	t.nodeCores, t.storeCores = (nodes-nodesBefore)/t.busy.took.Seconds(), (stores-storesBefore)/t.busy.took.Seconds()
 
-	awaitSaved(s.nodes) // or the latencies would include saving the heavier load
-	l.wakeCarts()
-	t.light = l.openLoop(keyedMix, benchRate, *benchDuration)
+	t.usual = s.measureUsualLoad(l, keyedMix)
 	for _, n := range s.nodes {
 		t.memory = max(t.memory, float64(n.Memory("VmHWM")>>20))
 	}

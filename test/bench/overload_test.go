@@ -75,8 +75,8 @@ func (res *results) measureFalseAlarms(b *testing.B) {
 		awaitSaved(c.nodes)
 		return t.Answered
 	}
-	c.closed(maxSaveInterval)
-	capacity := float64(count("a batch job with 64 connections")) / maxSaveInterval.Seconds()
+	c.closed(steadyPeriod)
+	capacity := float64(count("a batch job with 64 connections")) / steadyPeriod.Seconds()
 
 	c.connect()
 	c.open(driver.Stage{From: 2 * capacity, To: 2 * capacity, For: time.Second / 2})
@@ -113,7 +113,7 @@ func (res *results) measureSheddingCost(b *testing.B) {
 	for i, l := range loads {
 		running.Go(func() {
 			before, _ := systems[i].cpu(b)
-			l.openLoop(keyedMix, 0.5/perRequest[0], 2*maxSaveInterval)
+			l.openLoop(keyedMix, 0.5/perRequest[0], 2*steadyPeriod)
 			after, _ := systems[i].cpu(b)
 			used[i] = after - before
 		})

@@ -18,8 +18,8 @@ import (
 const turnsPerRound = 10
 
 // measureAgainstLatest compares CPU time with that of the latest release: of keyedMix on a region and its database, and of
-// adds on one node. The builds take turns of one second, so that both meet the same machine. A build's background work
-// counts even if it falls into the other's turn.
+// adds on one node. At the maximum rate, the builds take turns of one second, so that both meet the same machine. A build's
+// background work counts even if it falls into the other's turn.
 func measureAgainstLatest(b *testing.B, res *results) {
 	latest := released.Latest()
 	current, _ := harness.Build(b)
@@ -33,15 +33,27 @@ func measureAgainstLatest(b *testing.B, res *results) {
 		{"durable add, one node on SQLite", addToCart, startNodeOf},
 	}
 	for _, c := range comparisons {
-		ratio := measurement{name: c.name + " vs. release " + latest.Version + ": CPU time", unit: "×", limit: 1.05}
-		var ofRelease []float64
-		for range *benchRounds {
-			perRequest := alternate(b, c.do, c.start(b, previous), c.start(b, current))
-			ratio.values = append(ratio.values, perRequest[1]/perRequest[0])
-			ofRelease = append(ofRelease, perRequest[0])
+		name := c.name + " vs. release " + latest.Version
+		atMaximum := measurement{name: name + ": CPU time", unit: "×", limit: 1.05}
+		atUsualRate := measurement{name: name + ": CPU time at 1,000/s", unit: "×", limit: 1.05}
+		var releaseAtMaximum, releaseAtUsualRate []float64
+		for round := range *benchRounds {
+			p := newPair(b, c.start(b, previous), c.start(b, current))
+			perRequest := p.cpuPerRequest(c.do)
+			atMaximum.values = append(atMaximum.values, perRequest[1]/perRequest[0])
+			releaseAtMaximum = append(releaseAtMaximum, perRequest[0])
+
+			for _, i := range []int{round % 2, 1 - round%2} {
+				perRequest[i] = p.systems[i].measureUsualLoad(&p.loads[i], c.do).total()
+			}
+			atUsualRate.values = append(atUsualRate.values, perRequest[1]/perRequest[0])
+			releaseAtUsualRate = append(releaseAtUsualRate, perRequest[0])
+			p.kill()
 		}
-		ratio.baseline = harness.SpreadOf(ofRelease).Text(" µs")
-		res.measurements = append(res.measurements, ratio)
+
+		atMaximum.baseline = harness.SpreadOf(releaseAtMaximum).Text(" µs")
+		atUsualRate.baseline = harness.SpreadOf(releaseAtUsualRate).Text(" µs")
+		res.measurements = append(res.measurements, atMaximum, atUsualRate)
 	}
 }
 
@@ -58,16 +70,19 @@ func startNodeOf(b *testing.B, program string) system {
 // startRegionOf starts three nodes of any build on a new database.
 func startRegionOf(b *testing.B, program string) system {
 	server := pgtest.Start(b)
-	s := system{stores: []storeServer{server}}
-	c := harness.NewCluster(b, 0, server.URL)
+	return startRegionOn(b, program, server, server.URL)
+}
+
+// startRegionOn starts three nodes of any build, which reach the server at url.
+func startRegionOn(b *testing.B, program string, server *pgtest.Server, url string) system {
+	c := harness.NewCluster(b, 0, url)
 	for range 3 {
 		n := c.LaunchProgram(program, "127.0.0.1:0")
 		c.Nodes = append(c.Nodes, n)
-		s.nodes = append(s.nodes, n.Process)
 	}
 	c.AwaitLinked()
 	c.Placed()
-	return s
+	return systemOf(c, server)
 }
 
 // alternate runs one round on two new systems, kills them, and returns the CPU time per request of each in µs.

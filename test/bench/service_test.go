@@ -20,10 +20,10 @@ var (
 )
 
 const (
-	benchCarts      = 10_000
-	benchRate       = 1000             // requests per second
-	warmUp          = 3 * time.Second  // lets a process get its memory from the OS; the handler has its own warm-up
-	maxSaveInterval = 10 * time.Second // the longest that a busy node waits before saving changes
+	benchCarts   = 10_000
+	benchRate    = 1000             // requests per second
+	warmUp       = 3 * time.Second  // lets a process get its memory from the OS; the handler has its own warm-up
+	steadyPeriod = 10 * time.Second // covers a cycle of a node's background work, such as making carts idle
 )
 
 // BenchmarkService compares the service's measured performance with its targets, in one sub-benchmark per topic. Run it
@@ -35,7 +35,7 @@ func BenchmarkService(b *testing.B) {
 	reduceGC()
 	var res results
 	b.Run("add", func(b *testing.B) {
-		t := measureCall(b, "adds", addToCart, max(*benchDuration, maxSaveInterval), &res)
+		t := measureCall(b, "adds", addToCart, max(*benchDuration, steadyPeriod), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
 		t.addP99(&res, "p99 at 1,000/s, one node", oneNode, fixedRate)
 		t.addP99Ratio(&res, "the same vs. Redis", oneNode, redis, 1)
@@ -50,6 +50,7 @@ func BenchmarkService(b *testing.B) {
 	b.Run("zones", func(b *testing.B) { measureZones(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
+	b.Run("window", func(b *testing.B) { measureWindow(b, &res) })
 	b.Run("saves", func(b *testing.B) { measureSaves(b, &res) })
 	res.print()
 }

@@ -71,8 +71,12 @@ func startThreeNodesWith(tb testing.TB, args ...string) system { return startNod
 
 func startNodesWith(tb testing.TB, count int, args ...string) system {
 	server := pgtest.Start(tb)
+	return systemOf(harness.NewCluster(tb, count, server.URL, args...), server)
+}
+
+func systemOf(c *harness.Cluster, server *pgtest.Server) system {
 	s := system{stores: []storeServer{server}}
-	for _, n := range harness.NewCluster(tb, count, server.URL, args...).Nodes {
+	for _, n := range c.Nodes {
 		s.nodes = append(s.nodes, n.Process)
 	}
 	return s
