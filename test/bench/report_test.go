@@ -17,7 +17,7 @@ import (
 type results struct {
 	measurements []measurement
 	details      []harness.Grid
-	baselineName string // the heading of the last column, if that is a release
+	baselineName string // the heading of the last column, if that is not always without cartd
 }
 
 // measurement is one row of the report: the measured values and their target.

@@ -33,7 +33,7 @@ func BenchmarkService(b *testing.B) {
 		b.Skip("takes minutes; use make bench-service")
 	}
 	reduceGC()
-	var res results
+	res := results{baselineName: "baseline"}
 	b.Run("add", func(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, steadyPeriod), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
@@ -51,6 +51,7 @@ func BenchmarkService(b *testing.B) {
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
 	b.Run("window", func(b *testing.B) { measureWindow(b, &res) })
+	b.Run("far", func(b *testing.B) { measureFarWindows(b, &res) })
 	b.Run("saves", func(b *testing.B) { measureSaves(b, &res) })
 	res.print()
 }

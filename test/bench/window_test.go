@@ -30,14 +30,19 @@ var windowRates = []int{20, 300, 1500}
 
 // measureWindow reports how long three nodes leave an add unsaved, and whether their rounds delay other adds.
 func measureWindow(b *testing.B, res *results) {
-	current, _ := harness.Build(b)
 	builds := comparedBuilds(b)
 	for range *benchRounds {
 		for _, of := range builds {
 			measureLocalWindow(b, res, of)
 		}
 		builds[0], builds[1] = builds[1], builds[0]
+	}
+}
 
+// measureFarWindows is like measureWindow, for databases that are further away.
+func measureFarWindows(b *testing.B, res *results) {
+	current, _ := harness.Build(b)
+	for range *benchRounds {
 		measureDistantWindow(b, res, current)
 		measureRemoteWindow(b, res)
 	}
@@ -101,7 +106,7 @@ type windowLoad struct{ background, timed *load }
 func newWindowLoad(b *testing.B, nodes []*harness.Process, maxRate int) windowLoad {
 	w := windowLoad{&load{tb: b, targets: targetsOf(nodes...)}, &load{tb: b, targets: targetsOf(nodes...)}}
 	w.timed.prepare(maxRate*int(windowPhase/time.Second) + 1)
-	w.background.prepare(pacedCarts)
+	w.background.prepare(benchCarts)
 	return w
 }
 
