@@ -21,5 +21,6 @@ func TestBackupPageMatchesTheCode(t *testing.T) {
 
 func TestReliabilityPageMatchesTheRounds(t *testing.T) {
 	page := handbook.Read(t, "../docs/reliability.md")
-	page.Says(t, "How soon a write is saved", "within "+handbook.Duration(flush.Window), "every "+handbook.Duration(roundEvery))
+	page.Says(t, "How soon a write is saved", "within "+handbook.Duration(flush.Window), "every "+handbook.Duration(roundEvery),
+		"up to "+handbook.Duration(maxPause))
 }

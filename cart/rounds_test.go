@@ -190,17 +190,17 @@ func TestWindowGrowsOnlyWhileTheStoreIsSlow(t *testing.T) {
 		s := start(t, sharedOptions(db, newFakeReplicator()))
 
 		db.receive(t, s, rate, 10*time.Second)
-		if wait, _ := db.take(); wait > 2*slowCommit+promisedWindow {
-			t.Errorf("a write stayed unsaved for %v, which is longer than its own commit and the one before", wait)
+		if wait, _ := db.take(); wait > maxPause+2*slowCommit {
+			t.Errorf("a write stayed unsaved for %v, which is longer than the pause and two commits", wait)
 		}
 		if pause := s.Stats().FlushPause; pause < slowCommit {
 			t.Errorf("the pause is %v, want at least a commit's %v", pause, slowCommit)
 		}
 
 		db.setPerCommit(time.Millisecond)
-		db.receive(t, s, rate, 2*slowCommit)
+		db.receive(t, s, rate, 8*time.Second)
 		db.take()
-		db.receive(t, s, rate, 2*maxPause)
+		db.receive(t, s, rate, 2*time.Second)
 		if wait, _ := db.take(); wait > promisedWindow {
 			t.Errorf("after the recovery, a write stayed unsaved for %v, want at most %v", wait, promisedWindow)
 		}

@@ -21,7 +21,7 @@ type Stats struct {
 	Unsaved         int           // carts with unsaved changes
 	OldestUnsaved   time.Duration // the age of the oldest unsaved change
 	UnderReplicated int           // carts with unsaved changes that too few nodes are known to hold
-	FlushPause      time.Duration // how long a safe change currently waits for its commit, at most
+	FlushPause      time.Duration // the current interval between rounds of saves
 	StalledSince    time.Time     // when commits began to fail; zero while they succeed
 	StalledBy       error         // the cause
 	RefusedCarts    int           // quarantined carts, which the store rejects while it accepts others

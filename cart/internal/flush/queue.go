@@ -10,17 +10,17 @@ import (
 )
 
 const (
-	// RoundEvery is the interval between rounds, and so the longest that a cart's first owner defers its save.
+	// RoundEvery is the pause while rounds end in time. The pause is the interval between rounds, and so the longest that a
+	// cart's first owner defers its save.
 	RoundEvery = 250 * time.Millisecond
-	// Window is the time within which a change is saved while nodes and database keep up: it waits for a round, which ends
-	// before the next one.
+	// Window is the time within which a change is then saved: it waits for a round, which ends before the next one.
 	Window = 2 * RoundEvery
 
-	// MaxPause limits the pause, which is the time that a node currently needs for a round, but at least RoundEvery.
-	MaxPause = 2 * time.Second
-	// takeoverPauses is how many pauses each owner leaves to the one before it. That one needs up to two, and then has to
-	// announce the save. The delay follows the pause, or an overloaded database would get each row from every owner.
-	takeoverPauses = 3
+	// MaxPause limits the pause after late rounds.
+	MaxPause = 3 * time.Second
+	// latePauses is the pause in multiples of a late round's duration. Saving then leaves most of an overloaded node's time to
+	// requests, and one row covers more changes of a busy cart.
+	latePauses = 4
 
 	// LossStagger separates the flushes of the owners after a holder is lost, when they do not wait for a round.
 	LossStagger = 250 * time.Millisecond
@@ -84,10 +84,13 @@ func (e *Entry) expedite(now int64) {
 	e.expedited = min(e.expedited, now+e.rank*int64(LossStagger))
 }
 
-// timesLocked returns from when a round includes e, and when e starts a round itself. The two are RoundEvery apart, so rounds are too.
+// timesLocked returns from when a round includes e, and when e starts a round itself. The two are a pause apart, so rounds are too.
 func (q *Queue[C]) timesLocked(e Entry) (ready, due int64) {
-	ready = e.Since + e.rank*takeoverPauses*int64(q.pause)
-	due = ready + int64(RoundEvery)
+	// Each owner leaves the one before it a pause until its round, another for the round, and time to announce the save.
+	takeover := 2*q.pause + RoundEvery
+
+	ready = e.Since + e.rank*int64(takeover)
+	due = ready + int64(q.pause)
 	return min(ready, e.expedited), min(due, e.expedited)
 }
 
@@ -174,14 +177,18 @@ func (q *Queue[C]) Pause() time.Duration {
 	return q.pause
 }
 
-// AdaptPause raises the pause to the age of the oldest unfinished round. Otherwise the pause shrinks by half of the time that
-// has passed, so that one quick round amid slow ones does not make this node take over its peers' carts.
+// AdaptPause lengthens the pause if the oldest unfinished round, which has the given age, is late. Otherwise the pause shrinks by
+// half of the time that has passed.
 func (q *Queue[C]) AdaptPause(now int64, roundAge time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	shrunk := q.pause - time.Duration(now-q.adaptedAt)/2
-	q.pause = min(max(RoundEvery, roundAge, shrunk), MaxPause)
+	pause := q.pause - time.Duration(now-q.adaptedAt)/2
+	if roundAge > RoundEvery {
+		pause = max(pause, latePauses*roundAge)
+	}
+
+	q.pause = min(max(RoundEvery, pause), MaxPause)
 	q.adaptedAt = now
 }
 

@@ -35,9 +35,10 @@ func (q *testQueue) takeRanks(after time.Duration) (ranks string) {
 func TestPauseFollowsLateRounds(t *testing.T) {
 	q := newTestQueue()
 	for _, step := range []struct{ after, roundAge, want time.Duration }{
-		{RoundEvery, RoundEvery - 1, RoundEvery},
-		{RoundEvery, time.Second, time.Second},
-		{RoundEvery, 0, time.Second - RoundEvery/2},
+		{RoundEvery, RoundEvery, RoundEvery},
+		{RoundEvery, time.Second / 2, 2 * time.Second},
+		{RoundEvery, 0, 2*time.Second - RoundEvery/2},
+		{2 * time.Second, 300 * time.Millisecond, 1200 * time.Millisecond},
 		{RoundEvery, time.Minute, MaxPause},
 		{2 * MaxPause, 0, RoundEvery},
 	} {
@@ -50,17 +51,18 @@ func TestPauseFollowsLateRounds(t *testing.T) {
 }
 
 // The pause also applies to carts that were queued before it grew.
-func TestPauseDelaysOnlyFurtherOwners(t *testing.T) {
+func TestPauseDelaysFurtherOwners(t *testing.T) {
 	q := newTestQueue()
 	for rank := range byte(3) {
 		q.Add(rules.ID{rank}, q.now)
 	}
-	q.AdaptPause(q.now, time.Second)
+	q.AdaptPause(q.now, time.Second/2)
+	const takeover = 4*time.Second + RoundEvery
 
 	for _, step := range []struct {
 		after time.Duration
 		want  string
-	}{{0, "0"}, {3*time.Second - 1, ""}, {1, "1"}, {3 * time.Second, "2"}} {
+	}{{0, "0"}, {takeover - 1, ""}, {1, "1"}, {takeover, "2"}} {
 		if got := q.takeRanks(step.after); got != step.want {
 			t.Errorf("after %v: the round has the ranks %q, want %q", time.Duration(q.now-epoch), got, step.want)
 		}

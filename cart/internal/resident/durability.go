@@ -185,7 +185,7 @@ func (t *Table) databaseCommitting() bool {
 // a longer silence, nothing is known about it.
 func (t *Table) committedRecently(now int64) bool {
 	sinceLast := time.Duration(now - t.counters.lastCommit.Load())
-	if !t.Mode.SharesStore() || sinceLast >= flush.RoundEvery+flush.GiveUpAfter {
+	if !t.Mode.SharesStore() || sinceLast >= t.queue.Pause()+flush.GiveUpAfter {
 		return false
 	}
 	return t.committer.CommitAge(now) < flush.GiveUpAfter
