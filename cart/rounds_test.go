@@ -162,6 +162,34 @@ func TestUrgentCommitsAndRoundsShareTheStore(t *testing.T) {
 	}
 }
 
+// Writes that wait for the database now and then take the other carts along, and so never wait behind a round.
+func TestUrgentWritesTakeTheRoundsAlong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate, urgentEvery = 500, 15 * time.Millisecond
+		db := newTimedStore(time.Millisecond, rowTime)
+		o := sharedOptions(db, nil)
+		o.Replicator = &promptPeers{fakeReplicator: newFakeReplicator()}
+		s := start(t, o)
+
+		var peers sync.WaitGroup
+		peers.Go(func() { db.receive(t, s, rate, 2*time.Second) })
+		var longest time.Duration
+		writes := 0
+		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(urgentEvery) {
+			longest = max(longest, createInDatabase(t, s))
+			writes++
+		}
+		peers.Wait()
+
+		if want := time.Millisecond + 12*rowTime; longest > want {
+			t.Errorf("an urgent write waited for %v, want at most %v", longest, want)
+		}
+		if _, commits := db.take(); commits != writes {
+			t.Errorf("got %d commits for %d urgent writes", commits, writes)
+		}
+	})
+}
+
 // A write to a cart that waits at the end of a large round does not wait with it.
 func TestUrgentWriteLeavesItsRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

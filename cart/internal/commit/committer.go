@@ -35,6 +35,7 @@ type Options struct {
 	Scheduler sched.Scheduler
 	Elapsed   func() int64              // monotonic nanoseconds
 	Size      func(*store.Change) int64 // estimated bytes to write
+	OnUrgent  func()                    // called before a commit of urgent items, which a round that it starts joins
 	OnCommit  func(start, end int64)    // called after each successful commit, with elapsed times
 	Rank      func(id [16]byte) int     // this node's position among those that may save a cart to the same store
 }

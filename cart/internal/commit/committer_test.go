@@ -52,6 +52,7 @@ func options(commit storeFunc) Options {
 		Scheduler: sched.Runtime{},
 		Elapsed:   func() int64 { return int64(time.Since(start)) },
 		Size:      func(*store.Change) int64 { return itemSize },
+		OnUrgent:  func() {},
 		OnCommit:  func(_, _ int64) {},
 		Rank:      func([16]byte) int { return 0 },
 	}

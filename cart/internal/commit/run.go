@@ -36,7 +36,10 @@ func (c *Committer) Run() {
 	var batch []Item
 	var changes []store.Change
 	for {
-		c.gather()
+		if c.gather() {
+			c.o.OnUrgent()
+		}
+
 		c.mu.Lock()
 		c.advanceRoundLocked()
 		batch = c.dequeueLocked(batch[:0])
@@ -88,20 +91,21 @@ func (c *Committer) setCommitting(committing bool) {
 }
 
 // gather yields to runnable requests for as long as that makes the queue grow. These include the requests that the last
-// commit unblocked. A lone writer is not delayed, which a fixed timer could not achieve.
-func (c *Committer) gather() {
+// commit unblocked. A lone writer is not delayed, which a fixed timer could not achieve. It reports whether any urgent item is
+// queued.
+func (c *Committer) gather() bool {
 	var start int64
 	for n := 0; ; c.o.Scheduler.Yield() {
 		c.mu.Lock()
 		queued := len(c.queue)
 		c.mu.Unlock()
 		if queued <= n || queued >= MaxBatch {
-			return
+			return queued > 0
 		}
 		if n == 0 {
 			start = c.o.Elapsed()
 		} else if c.o.Elapsed()-start >= int64(maxGather) {
-			return
+			return true
 		}
 		n = queued
 	}

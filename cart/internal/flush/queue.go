@@ -22,6 +22,12 @@ const (
 	// requests, and one row covers more changes of a busy cart.
 	latePauses = 4
 
+	// earlyEvery is the least time between a round and an early one; see [Queue.EarlyRound].
+	earlyEvery = 10 * time.Millisecond
+	// earlyAge is how long a cart must have been ready for an early round. Until then, the peer that has changed it may be
+	// committing it for a request.
+	earlyAge = RoundEvery / 2
+
 	// LossStagger separates the flushes of the owners after a holder is lost, when they do not wait for a round.
 	LossStagger = 250 * time.Millisecond
 	// minExpediteInterval limits how often memory pressure may expedite the flushes.
@@ -135,6 +141,15 @@ func (q *Queue[C]) RoundDue(now int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.roundAt <= now
+}
+
+// EarlyRound reports whether a round may join a commit that begins at now anyway, and returns the time to pass to
+// [Queue.TakeRound]. There is none while rounds are late, since saving less is then more important.
+func (q *Queue[C]) EarlyRound(now int64) (at int64, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	ok = len(q.entries) > 0 && q.pause == RoundEvery && now-q.takenAt >= int64(earlyEvery)
+	return now - int64(earlyAge), ok
 }
 
 // TakeRound dequeues the carts of a round at now. The caller must call Inspected after processing them.

@@ -160,3 +160,24 @@ func TestOverdueCartsShareARound(t *testing.T) {
 		t.Errorf("the round is due after %v, want %v", time.Duration(q.roundAt-q.now), Tick)
 	}
 }
+
+func TestEarlyRound(t *testing.T) {
+	q := newTestQueue()
+	old, recent, ofPeer := rules.ID{0, 1}, rules.ID{0, 2}, rules.ID{1}
+	q.Add(old, q.now-int64(earlyAge))
+	q.Add(recent, q.now-int64(earlyAge)+1)
+	q.Add(ofPeer, q.now-int64(RoundEvery))
+
+	at, ok := q.EarlyRound(q.now)
+	if round := q.TakeRound(at); !ok || len(round) != 1 || round[0].ID != old {
+		t.Errorf("got the round %v (%t), want only the old cart", round, ok)
+	}
+	if _, ok := q.EarlyRound(q.now + int64(earlyEvery) - 1); ok {
+		t.Error("another early round follows at once")
+	}
+
+	q.AdaptPause(q.now, time.Second/2)
+	if _, ok := q.EarlyRound(q.now + int64(RoundEvery)); ok {
+		t.Error("there is an early round although rounds are late")
+	}
+}

@@ -38,6 +38,13 @@ func (t *Table) scheduleFlushLocked(r *Cart) {
 // FlushNow passes all carts that wait for a flush to the committer. It does not wait for the commit.
 func (t *Table) FlushNow() { t.flushRound(math.MaxInt64) }
 
+// flushEarly lets the carts that will soon be due join an urgent commit.
+func (t *Table) flushEarly() {
+	if at, ok := t.queue.EarlyRound(t.Clock.Elapsed()); ok {
+		t.flushRound(at)
+	}
+}
+
 // flushRound passes all carts that belong to a round at now to the committer.
 func (t *Table) flushRound(now int64) {
 	defer t.queue.Inspected()

@@ -86,6 +86,7 @@ func New(env *source.Env, o Options) *Table {
 		Scheduler: t.Scheduler,
 		Elapsed:   t.Clock.Elapsed,
 		Size:      sizeOfChange,
+		OnUrgent:  t.flushEarly,
 		OnCommit:  t.counters.countCommit,
 		Rank:      t.saveRank,
 	})
