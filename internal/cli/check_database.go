@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -41,7 +42,7 @@ func databasesOf(c node.Config) (all []checkedDatabase) {
 }
 
 // checkStores prints notes about the databases and the ledger. It returns an error only if a node would fail because of a
-// server's TLS, since a node may start while its database is down.
+// server's TLS or search path, since a node may start while its database is down.
 func (s *shopCheck) checkStores(ctx context.Context, w io.Writer, c node.Config) error {
 	if s.offline {
 		for _, d := range databasesOf(c) {
@@ -96,6 +97,11 @@ func (d checkedDatabase) check(ctx context.Context, w io.Writer) (reached bool, 
 	db := source.OpenDB()
 	defer db.Close() //nolint:errcheck // read-only
 
+	for _, schema := range d.schemas {
+		if err := schema.CheckNotHidden(ctx, db); errors.Is(err, additions.ErrHiddenTables) { // the notes below report other errors
+			return true, fmt.Errorf("--%s: a node would not start: %w", d.flag, err)
+		}
+	}
 	if err := cmp.Or(d.noteCommitLevel(ctx, w, db), d.noteDataAPI(ctx, w, db)); err != nil {
 		fmt.Fprintf(w, "not tested: the settings and privileges in --%s, which cannot be read: %v\n", d.flag, source.Explain(err))
 	}

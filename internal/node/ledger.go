@@ -96,6 +96,7 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	}
 	if n.config.usesDataDir() {
 		o.RetainDir = n.config.DataDir
+		o.TimelineFile = filepath.Join(n.config.DataDir, ledgerTimelineFile)
 	}
 	o.CustomerKey = n.config.Customers.Key
 	if o.CustomerKey == nil { // saved sales are reinserted before the node has compared its key with the database's

@@ -98,3 +98,50 @@ func TestDrillOnAPromotedLedgerBlocksNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartBesideOnlyAnOldPrimary(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	t.Parallel()
+	old := pgtest.Start(t)
+	promoted := old.Standby(t)
+	both := old.Either(promoted)
+	c := regionConfig(t, both)
+	c.DataDir, c.HasDataDir = t.TempDir(), true
+	c.Checkout.LedgerTimeout = 10 * time.Second
+
+	n := mustStart(t, c)
+	restart := func(databaseURL string) {
+		t.Helper()
+		if err := n.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		c.DatabaseURL = databaseURL
+		n = mustStart(t, c)
+	}
+	awaitSelling(t, n)
+	await(t, "the standby has the checkout", func() bool {
+		checkouts, _ := pgtest.Count(promoted.URL, "cartd_ledger_checkouts") // 0 until the table has arrived
+		return checkouts > 0
+	})
+
+	old.Kill(t)
+	promoted.Promote(t)
+	awaitSelling(t, n)
+	if err := n.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	promoted.Stop(t)
+	old.Restart(t)
+
+	n = mustStart(t, c)
+	refuses := func(err error) bool { return err != nil && strings.Contains(err.Error(), "to accept their loss") }
+	await(t, "the node refuses the old primary", func() bool {
+		_, err := n.sales.ledger.ID(t.Context())
+		return refuses(err) && refuses(n.databaseErr())
+	})
+
+	for _, url := range []string{old.URL, both} { // as in the runbook
+		restart(url)
+		awaitSelling(t, n)
+	}
+}

@@ -19,6 +19,12 @@ import (
 	"cartd/internal/base/retry"
 )
 
+// These files in the data directory keep the newest timeline that the node has used, if a URL lists several servers.
+const (
+	databaseTimelineFile = "cartd-database-timeline.json"
+	ledgerTimelineFile   = "cartd-ledger-timeline.json"
+)
+
 func (n *Node) openStore(ctx context.Context) (err error) {
 	c := n.config
 	if c.DatabaseURL == "" {
@@ -42,6 +48,9 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere, URLFile: c.DatabaseURLFile}
 	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
 	o.ReadsPromptly = true
+	if c.HasDataDir {
+		o.TimelineFile = filepath.Join(c.DataDir, databaseTimelineFile)
+	}
 	if c.Cluster.Keys != nil { // a standalone node could not make the next write durable anyway
 		o.StandbyLag = c.DatabaseLag
 	}

@@ -19,10 +19,12 @@ const UseOwnSchema = "give cartd a separate schema: run CREATE SCHEMA cartd AUTH
 // time, so a higher version belongs to another application.
 const maxVersion = 99_999
 
+// hasStoreColumns is true if the table t of pg_class is one of the cart store's.
+const hasStoreColumns = "(SELECT count(*) FROM pg_attribute WHERE attrelid = t.oid AND attname IN ('checksum', 'revision', 'delta')) >= 2"
+
 // selectNamesakes yields each table of the current schema that has a name which the store uses, and whether it has the
 // store's columns. Other schemas do not matter, because the store creates its tables in the current one.
-const selectNamesakes = `SELECT t.relname::TEXT,
-		(SELECT count(*) FROM pg_attribute WHERE attrelid = t.oid AND attname IN ('checksum', 'revision', 'delta')) >= 2
+const selectNamesakes = `SELECT t.relname::TEXT, ` + hasStoreColumns + `
 	FROM pg_class t JOIN pg_namespace n ON n.oid = t.relnamespace
 	WHERE n.nspname = current_schema() AND t.relname IN ('carts', 'fragments', 'goose_db_version', 'goose_lock')`
 

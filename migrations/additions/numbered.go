@@ -29,13 +29,13 @@ const (
 var ErrNewerSchema = errors.New("postgres: the database was migrated by a later release")
 
 // IsMisconfigured reports whether an error of connecting or migrating most likely means wrong settings, so that retrying will not
-// help. It does if the server rejects the user, does not have the database, is unsafe, or has a newer schema or another
-// application's tables.
+// help. It does if the server rejects the user, does not have the database, is unsafe, has a newer schema or another
+// application's tables, or has cartd's tables in another schema.
 func IsMisconfigured(err error) bool {
 	if pg.HasCode(err, "28") || pg.HasCode(err, "3D") {
 		return true
 	}
-	return errors.Is(err, pg.ErrUnsafe) || errors.Is(err, ErrNewerSchema) || errors.Is(err, ErrForeignTables)
+	return errors.Is(err, pg.ErrUnsafe) || errors.Is(err, ErrNewerSchema) || errors.Is(err, ErrForeignTables) || errors.Is(err, ErrHiddenTables)
 }
 
 // Migration is the result of [MigrateNumbered].
@@ -66,10 +66,15 @@ func MigrateNumbered(ctx context.Context, src *pg.Source, schema fs.FS, versions
 		return m, err
 	}
 	ofCarts := versions == goose.DefaultTablename // the other tables' names start with cartd_, so they cannot collide
+	tables := Ledger
 	if ofCarts {
+		tables = Carts
 		if err := checkSchemaIsOurs(ctx, db); err != nil {
 			return m, err
 		}
+	}
+	if err := tables.CheckNotHidden(ctx, db); err != nil {
+		return m, err
 	}
 
 	// Use a lock table, because CockroachDB accepts advisory locks but ignores them.
@@ -125,10 +130,6 @@ func MigrateNumbered(ctx context.Context, src *pg.Source, schema fs.FS, versions
 		return m, explainPrivilege(err)
 	}
 
-	tables := Ledger
-	if ofCarts {
-		tables = Carts
-	}
 	m.OpenTo, err = tables.CloseToDataAPI(ctx, db, opts.Logger)
 	return m, err
 }

@@ -28,6 +28,8 @@ type Options struct {
 	sqlledger.Options
 	// URLFile is the file that the URL was read from, if any. See [pg.Options].
 	URLFile string
+	// TimelineFile keeps the choice among several primaries across restarts, if it is set.
+	TimelineFile string
 	// Lazy makes Open succeed even if the database is unreachable or not migrated. The ledger starts working once that
 	// is fixed.
 	Lazy bool
@@ -62,6 +64,7 @@ func Open(ctx context.Context, url string, opts Options) (*Ledger, error) {
 	db, err := pg.Open(url, pg.DBOptions{
 		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
 		StatementTimeout: opts.statementTimeout(), GenericPlans: true, FewRoundTrips: true, ReadsPromptly: opts.isNode(),
+		TimelineFile: opts.TimelineFile,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)

@@ -16,6 +16,8 @@ type Options struct {
 	// URLFile is the file that the URL was read from with [ReadURLFile], if any. Each new connection takes its user and
 	// password from that file. The password file and the TLS files are read for each new connection in any case.
 	URLFile string
+	// TimelineFile is the file that keeps the choice among several primaries across restarts. Default: none.
+	TimelineFile string
 	// ConnectTimeout bounds the time to establish a connection. Default: 2 s.
 	ConnectTimeout time.Duration
 	// StatementTimeout bounds how long a statement may take. Default: 2 s.

@@ -22,7 +22,11 @@ func (s *Source) Chooser() *primary.Chooser { return s.chooser }
 
 // newChooser returns a chooser among the servers of s.
 func (s *Source) newChooser() *primary.Chooser {
-	return primary.NewChooser(hosts(s.config), s.connectTo, s.opts.ConnectTimeout, s.log)
+	c := primary.NewChooser(hosts(s.config), s.connectTo, s.opts.ConnectTimeout, s.log)
+	if s.opts.TimelineFile != "" {
+		c.Remember(s.opts.TimelineFile)
+	}
+	return c
 }
 
 // connectTo implements [primary.ConnectFunc].

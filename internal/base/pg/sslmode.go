@@ -19,6 +19,23 @@ func (p parameters) statesSSLMode() bool {
 	return p["sslmode"] != "" || p["ssl"] == "true" || p["sslrootcert"] == "system"
 }
 
+// checkSystemRoots returns an error if sslrootcert=system contradicts a stated sslmode that allows plain text. The driver would
+// ignore that mode. A Unix socket never uses TLS, so there the mode does not matter.
+func checkSystemRoots(c *pgconn.Config, databaseURL string) error {
+	p, err := resolveParameters(databaseURL)
+	if err != nil {
+		return err
+	}
+
+	allowsPlainText := slices.Contains([]string{"disable", "allow", "prefer"}, p["sslmode"])
+	usesTLS := slices.ContainsFunc(targets(c), func(t *pgconn.FallbackConfig) bool { return t.TLSConfig != nil })
+	if p["sslrootcert"] == "system" && allowsPlainText && usesTLS {
+		return fmt.Errorf("sslmode=%s contradicts sslrootcert=system, which requires a verified certificate; "+
+			"remove one of them from the URL, PGSSLMODE or PGSSLROOTCERT", p["sslmode"])
+	}
+	return nil
+}
+
 // verifyByDefault applies sslmode=verify-full to the servers on other machines, unless a mode is stated. The driver's default
 // would send the password to any server, even without TLS. It must run before [applyParameters], which removes hostaddr from c.
 func verifyByDefault(c *pgconn.Config, databaseURL string) error {

@@ -75,3 +75,25 @@ func TestDefaultSSLMode(t *testing.T) {
 		}
 	}
 }
+
+func TestSystemRootsOverrideNoStatedMode(t *testing.T) {
+	t.Setenv("PGSSLROOTCERT", "system")
+	for _, mode := range []string{"disable", "allow", "prefer"} {
+		err := CheckURL("postgres://db/cartd?sslmode=" + mode)
+		if err == nil || !strings.Contains(err.Error(), "sslmode="+mode+" contradicts sslrootcert=system") {
+			t.Errorf("%s: got %v", mode, err)
+		}
+	}
+
+	for url, want := range map[string]string{
+		"db/cartd":                              "verify:db",
+		"db/cartd?sslmode=verify-full":          "verify:db",
+		"db/cartd?sslmode=require":              "verify:db",
+		"db/cartd?sslmode=disable&sslrootcert=": "plain",
+		"/cartd?host=/sockets&sslmode=disable":  "plain",
+	} {
+		if got := attempts(t, "postgres://"+url); got != want {
+			t.Errorf("%s: got %q, want %q", url, got, want)
+		}
+	}
+}

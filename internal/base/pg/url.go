@@ -49,6 +49,9 @@ func parseURL(text string) (*pgxpool.Config, error) {
 			return nil, errURL
 		}
 	}
+	if err := checkSystemRoots(&config.ConnConfig.Config, text); err != nil {
+		return nil, fmt.Errorf("unusable: %w", err)
+	}
 	if err := verifyByDefault(&config.ConnConfig.Config, text); err != nil {
 		return nil, fmt.Errorf("unusable: %w", err)
 	}

@@ -23,11 +23,13 @@ type Chooser struct {
 	log     *slog.Logger
 
 	electing chan struct{} // semaphore, so that connections that are opened together need only one survey
+	file     choiceFile
 
 	mu        sync.Mutex       // guards the fields below; never held during I/O
 	chosen    map[int64]choice // by system
 	system    int64            // of the primary that was admitted last; 0 if the rule ignores it
 	systems   map[string]int64 // by host, of the primary that was last seen there
+	saved     savedChoice
 	surveyed  []server
 	rivals    []Rival
 	recorded  identity
@@ -117,9 +119,10 @@ func (c *Chooser) elect(ctx context.Context, candidate server, conn *pgconn.PgCo
 		return err
 	}
 
+	defer c.saveChoice() // before the connection is used
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := election{system: candidate.system, current: c.chosen[candidate.system], servers: servers}
+	e := election{system: candidate.system, current: c.chosen[candidate.system], saved: c.saved, servers: servers}
 	rejection := e.ruleOut(candidate)
 	if best, found := e.winner(); found {
 		e.current = best
@@ -140,6 +143,9 @@ func (c *Chooser) concludeLocked(e election) {
 		c.log.Info("using another database server", "server", e.current.host, "timeline", e.current.timeline, "previous", previous.host)
 	}
 	c.chosen[e.system] = e.current
+	if mayWrite := e.current.floor != 0 && e.current.floor == e.current.timeline; mayWrite {
+		c.saved = savedChoice{System: e.system, Timeline: e.current.timeline, Host: e.current.host, Routes: e.current.routes}
+	}
 
 	c.surveyed = e.servers
 	for _, s := range e.servers {

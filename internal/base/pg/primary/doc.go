@@ -8,7 +8,8 @@
 // without that record is chosen only if the current one is gone. If two servers have the same timeline number, the one that
 // nodes began to use later wins.
 //
-// A process never returns to an older timeline at another host. At the same host, an older timeline is a restored backup.
+// A process never returns to an older timeline at another host, and with [Chooser.Remember] neither does its successor. At the
+// same host, an older timeline is a restored backup.
 //
 // Servers are of one system if they descend from one initdb. The rule does not compare different systems, and ignores
 // standbys and servers whose timeline cannot be read.

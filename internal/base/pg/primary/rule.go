@@ -21,6 +21,7 @@ type choice struct {
 type election struct {
 	system  int64
 	current choice
+	saved   savedChoice
 	servers []server // in the URL's order
 }
 
@@ -57,7 +58,7 @@ func (e election) primaries() []server {
 func (e election) ruleOut(s server) error {
 	for _, other := range e.primaries() {
 		if s.timeline < other.written {
-			return outdated(s, other)
+			return outdated(s, other.host, other.timeline)
 		}
 	}
 	if slices.Contains(e.current.routes, s.host) {
@@ -68,7 +69,10 @@ func (e election) ruleOut(s server) error {
 		return fmt.Errorf("%w: a lock hides whether the nodes use it; retry", ErrNotChosen)
 	}
 	if s.timeline < e.current.floor {
-		return outdated(s, e.current.server)
+		return outdated(s, e.current.host, e.current.timeline)
+	}
+	if e.saved.excludes(s, e.servers) {
+		return outdated(s, e.saved.Host, e.saved.Timeline)
 	}
 	for _, other := range e.primaries() {
 		mayBeBetter := other.timeline > s.timeline || !s.used()
@@ -97,9 +101,9 @@ func (e election) mayBeInUse(hidden, candidate server) bool {
 	return promotedSinceLastUse
 }
 
-func outdated(old, newer server) error {
+func outdated(old server, newerHost string, newerTimeline int64) error {
 	return fmt.Errorf("%[1]w: it is on timeline %[2]d, and lacks the writes that %[3]s has on timeline %[4]d; "+
-		"to accept their loss, remove %[3]s from the URL and restart every node", ErrNotChosen, old.timeline, newer.host, newer.timeline)
+		"to accept their loss, remove %[3]s from the URL and restart every node", ErrNotChosen, old.timeline, newerHost, newerTimeline)
 }
 
 // compare orders eligible primaries, best first. Those that are used have the same timeline.

@@ -30,13 +30,14 @@ func (c *Chooser) Watch(ctx context.Context) {
 // Review surveys the hosts once. It updates [Chooser.Rivals], and moves to a better server that nodes have used.
 func (c *Chooser) Review(ctx context.Context) {
 	c.mu.Lock()
-	e := election{system: c.system, current: c.chosen[c.system]}
+	e := election{system: c.system, current: c.chosen[c.system], saved: c.saved}
 	c.mu.Unlock()
 	if e.system == 0 {
 		return
 	}
 	e.servers = c.survey(func(host string) server { return c.visit(ctx, host, c.timeout) })
 
+	defer c.saveChoice()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	overtaken := c.chosen[e.system].identity != e.current.identity
