@@ -72,6 +72,29 @@ func TestLimitNeedsNoPrice(t *testing.T) {
 	}
 }
 
+func TestRemovedProductDoesNotEscapeItsLimit(t *testing.T) {
+	for name, configure := range map[string][]func(*Options, *cart.Options){"default": nil, "keep prices": {keepPrices}} {
+		t.Run(name, func(t *testing.T) {
+			m, _ := openPricedShop(t, configure...)
+			m.limit(1)
+			m.complete(m.guestScene(), "").want(200)
+			sell := func(sku, currency string) { m.complete(m.withCheckout(m.atOwnPrice(sku, currency)), "").want(200) }
+
+			m.sell(map[string]int64{"B": 200})
+			c := m.atOwnPrice("A", "EUR")
+			m.open(c).want(409).wantContains("checkout-conflict", "no longer lists it", "hold_unavailable", c.LineItems[0].ID)
+			m.wantObstacles(c, "hold_unavailable")
+
+			sell("GIFT", "EUR")
+			m.openWith(c, `{"holds":[{"key":"sku:A","quantity":1,"limit":2}]}`, m.storefront...).want(201)
+
+			m.sell(map[string]int64{"A": 100}) // the shop has lifted the limit
+			sell("A", "EUR")
+			sell("A", "USD")
+		})
+	}
+}
+
 func TestKeepPricesKeepsLimits(t *testing.T) {
 	m, first := openPricedShop(t, keepPrices)
 	second := m.cartScene()

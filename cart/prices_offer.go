@@ -4,9 +4,11 @@ import "cartd/cart/rules"
 
 // OfferTerms is what the catalog now says about a line of an open checkout. It is zero if the line's listing is not known.
 type OfferTerms struct {
-	Withdrawn  bool // the product was removed or unpublished; a lower stock does not count
+	Withdrawn  bool // the product was removed or unpublished, or is sold out in the products file
 	Limited    bool
 	SalesLimit int64 // valid if Limited
+
+	SharedSpelling string // see [rules.Listing.SharedSpelling]
 }
 
 // TermsOf looks up a line of an offer. Only a line whose price came from the catalog can be withdrawn, and none with
@@ -20,9 +22,13 @@ func (p Prices) TermsOf(currency string, line *rules.OfferLine, catalogPriced bo
 	}
 
 	supply := catalogs.SupplyOf(currency, line)
+	// An endpoint may report no stock because it has reserved the last units for this very checkout.
+	soldOut := supply.Status == rules.SupplySoldOut && supply.FromFile
+	gone := supply.Status == rules.SupplyNotForSale || soldOut
 	return OfferTerms{
-		Withdrawn:  !limitOnly && supply.Status == rules.SupplyNotForSale,
-		Limited:    supply.Limited,
-		SalesLimit: supply.SalesLimit,
+		Withdrawn:      !limitOnly && gone,
+		Limited:        supply.Limited,
+		SalesLimit:     supply.SalesLimit,
+		SharedSpelling: supply.SharedSpelling,
 	}
 }

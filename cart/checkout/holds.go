@@ -67,15 +67,22 @@ func explainShortage(err error, state *rules.State) error {
 	return err
 }
 
+// holdUnavailable is the code of a quote's message about a hold that does not fit.
+const holdUnavailable = "hold_unavailable"
+
 // shortageMessages returns a message for each hold that err reports as not fitting.
 func shortageMessages(err error) (messages []quote.Message) {
+	if unlisted, ok := errors.AsType[*unlistedError](err); ok {
+		return unlisted.messages()
+	}
+
 	e, ok := errors.AsType[*shortageError](err)
 	if !ok {
 		return nil
 	}
 	for _, s := range e.shortages {
 		messages = append(messages, quote.Message{
-			Code: "hold_unavailable", Severity: quote.Error, Detail: s.Detail(),
+			Code: holdUnavailable, Severity: quote.Error, Detail: s.Detail(),
 			Line: s.Line, DiscountCode: s.DiscountCode, Available: s.Available(), PaymentsPending: new(s.PaymentsPending()),
 		})
 	}
@@ -85,7 +92,8 @@ func shortageMessages(err error) (messages []quote.Message) {
 // refusedForHolds reports whether err rejects an opening, a payment or a sale because a hold does not fit.
 func refusedForHolds(err error) bool {
 	_, opening := errors.AsType[*shortageError](err)
-	return opening || hasReason(err, hold.Unavailable)
+	_, unlisted := errors.AsType[*unlistedError](err)
+	return opening || unlisted || hasReason(err, hold.Unavailable)
 }
 
 // sellOrCancel is like sell. If the payment of an attempt that has ended arrives when the holds are gone, the shop refunds

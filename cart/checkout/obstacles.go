@@ -58,11 +58,12 @@ func (s *Service) LatestPayment(ctx context.Context, id rules.ID) (*Payment, err
 func (s *Service) Shortages(ctx context.Context, id rules.ID, state *rules.State, q *quote.Quote) ([]quote.Message, error) {
 	holds := hold.Merge(q.Holds)
 	err := s.checkHolds(ctx, holds, s.sources(id, state, s.now()))
+	if err == nil {
+		err = s.checkUnstatedLimits(ctx, q, holds, state)
+	}
+
 	if messages := shortageMessages(explainShortage(err, state)); messages != nil {
 		return messages, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	return nil, s.checkUnknownLimits(ctx, q.UnknownLimits, holds)
+	return nil, err
 }

@@ -51,7 +51,7 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 	d.takePrices(&result)
 	d.Holds = hold.Merge(result.Holds)
 	d.dropUnofferedOption(&result)
-	return s.checkUnknownLimits(ctx, result.UnknownLimits, d.Holds)
+	return s.checkUnstatedLimits(ctx, &result, d.Holds, d.state)
 }
 
 // takePrices freezes the lines that the shop has priced at those prices.

@@ -84,6 +84,33 @@ func TestWithdrawalStopsOnlyNewAttempts(t *testing.T) {
 	equal(t, "after the product has returned", reason(r.pay(refused)), "")
 }
 
+func TestNoStockInTheFileStopsOnlyNewAttempts(t *testing.T) {
+	withStock := func(units int64) *rules.Catalogue {
+		c := new(rules.Catalogue)
+		must(0, c.PutProduct("A", rules.Details{UnitPrice: euros(100)}, nil, rules.QuantityRule{Max: &units}))
+		return c
+	}
+	r, _ := newRegionOnSQLite(t)
+	r.w.catalog = withStock(2)
+	open := func() checkout.ID { return r.open(r.guest(add("A", 2))) }
+	refused, withoutAttempt, pending, failed := open(), open(), open(), open()
+	must(r.pay(failed))
+	must(r.FailPayment(r.ctx, failed, backEnd, 1))
+
+	r.w.catalog = withStock(1)
+	equal(t, "an attempt with a lower stock", reason(r.pay(pending)), "")
+
+	r.w.catalog = withStock(0)
+	equal(t, "a new attempt", reason(r.pay(refused)), checkout.Closed)
+	equal(t, "repeating the start of a payment", must(r.pay(pending)).Attempt, 1)
+	equal(t, "a pending attempt", reason(r.Complete(r.ctx, pending, backEnd, "", 1)), "")
+	equal(t, "an attempt that has ended", reason(r.Complete(r.ctx, failed, backEnd, "", 1)), "")
+	equal(t, "a completion without an attempt", reason(r.complete(withoutAttempt)), "")
+
+	r.w.catalog = withStock(2)
+	equal(t, "after a restock", reason(r.pay(refused)), "")
+}
+
 // A shop may withdraw a product as soon as it is sold. The buyer's other tab must still find the order.
 func TestRefusalNamesACompetingSale(t *testing.T) {
 	r, _ := newRegionOnSQLite(t)

@@ -5,6 +5,13 @@ import (
 	"cartd/cart/rules"
 )
 
+// setHolds gives q the holds of an offer, and the SKUs that may lack one.
+func (q *Quote) setHolds(offer *rules.View, check *rules.PriceCheck, own []hold.Hold) {
+	q.Holds = withSharedSpellings(allHolds(offer, check, own), check)
+	q.UnknownLimits = check.UnknownLimits
+	q.Unlisted = check.Unlisted
+}
+
 // allHolds returns a hold for each line whose SKU has a sales limit, followed by the shop's own holds.
 //
 // A shop may send its own holds for the lines whose SKUs are in check.LimitOnly. The hold of such a line

@@ -91,8 +91,7 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		return unavailable(nil)
 	}
 	priced := q // o.quote may reach the shopper, so it gets no holds
-	priced.Holds = withFirstSpellings(allHolds(offer, &check, ownHolds), &check)
-	priced.UnknownLimits = check.UnknownLimits
+	priced.setHolds(offer, &check, ownHolds)
 	return priced, response.PrivateMetadata, nil
 }
 

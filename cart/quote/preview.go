@@ -43,8 +43,7 @@ func (s *Service) Preview(ctx context.Context, id rules.ID, state *rules.State, 
 	} else {
 		q = s.withoutShop(span, &view, messages)
 	}
-	q.Holds = withFirstSpellings(allHolds(&view, &check, response.Holds), &check)
-	q.UnknownLimits = check.UnknownLimits
+	q.setHolds(&view, &check, response.Holds)
 	return q, nil
 }
 

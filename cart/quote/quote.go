@@ -25,6 +25,8 @@ type Quote struct {
 	Holds []hold.Hold
 	// UnknownLimits has the SKUs that may lack a hold, because the catalog did not respond. It is set like Holds.
 	UnknownLimits []string
+	// Unlisted is [rules.PriceCheck.Unlisted]. It is set like Holds.
+	Unlisted map[string]rules.LineID
 
 	// Selection has those of the selected lines that are in the cart. It is nil if the quote is for the whole cart.
 	Selection []rules.LineID

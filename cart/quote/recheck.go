@@ -12,12 +12,12 @@ import (
 // Recheck is the result of comparing an open checkout with the current catalog.
 type Recheck struct {
 	Holds        []hold.Hold // the checkout's holds, with the limits that the catalog has lowered since
-	Withdrawn    string      // the SKU of a line that is no longer for sale, or empty
+	Withdrawn    string      // the SKU of a line that is no longer for sale or is sold out, or empty
 	NewlyLimited string      // the SKU of a line that has a sales limit but no hold, or empty
 }
 
-// Recheck compares the offer and the holds of an open checkout with the catalog, except for prices and stock. catalogPriced has
-// the sorted indexes of the lines to check for a withdrawal. Recheck does not modify holds.
+// Recheck compares the offer and the holds of an open checkout with the catalog, except for prices and quantities. catalogPriced
+// has the sorted indexes of the lines to check for a withdrawal. Recheck does not modify holds.
 //
 // It asks the shop's catalog endpoint if a listing is not fresh. It also asks before it reports a product, because this node's
 // cache may be older than the checkout. If the shop does not respond, only the fresh listings count.
@@ -49,13 +49,22 @@ func recheck(prices cart.Prices, offer *rules.Offer, holds []hold.Hold, catalogP
 			continue
 		}
 
-		key := hold.HashOf(hold.SKUKey(line.SKU))
-		held := slices.IndexFunc(result.Holds, func(h hold.Hold) bool { return h.Hash == key })
-		if held < 0 {
+		if !lowerLimit(result.Holds, line.SKU, terms.SalesLimit) {
 			result.NewlyLimited = line.SKU
-			continue
 		}
-		result.Holds[held].Limit = min(result.Holds[held].Limit, terms.SalesLimit)
+		if terms.SharedSpelling != "" {
+			lowerLimit(result.Holds, terms.SharedSpelling, terms.SalesLimit)
+		}
 	}
 	return result
+}
+
+// lowerLimit applies a limit to the hold of a SKU, unless that has a lower one. It reports whether there is such a hold.
+func lowerLimit(holds []hold.Hold, sku string, limit int64) bool {
+	key := hold.HashOf(hold.SKUKey(sku))
+	i := slices.IndexFunc(holds, func(h hold.Hold) bool { return h.Hash == key })
+	if i >= 0 {
+		holds[i].Limit = min(holds[i].Limit, limit)
+	}
+	return i >= 0
 }

@@ -7,25 +7,39 @@ import (
 	"cartd/cart/rules"
 )
 
-// withFirstSpellings returns holds, followed by a copy of each whose SKU is a later spelling of a limited product. The copy
-// has the key of the first spelling, so that all spellings draw on one count. The original is renamed, because a shop books the
-// quantity of each product's hold.
-func withFirstSpellings(holds []hold.Hold, check *rules.PriceCheck) []hold.Hold {
-	if len(check.FirstSpellings) == 0 {
+// withSharedSpellings returns holds, followed by a copy of each whose SKU has a shared spelling. The copy counts under that
+// spelling, so that all spellings draw on one count.
+//
+// A shop books the quantity of each product's hold, so one of the two is renamed. That is the copy, because the line most likely
+// has the shop's own spelling. But if the copy will be merged into another product's hold, the original is renamed.
+func withSharedSpellings(holds []hold.Hold, check *rules.PriceCheck) []hold.Hold {
+	if len(check.SharedSpellings) == 0 {
 		return holds
 	}
-	firstKeys := make(map[string]string, len(check.FirstSpellings))
-	for sku, first := range check.FirstSpellings {
-		firstKeys[hold.SKUKey(sku)] = hold.SKUKey(first)
+	sharedKeys := make(map[string]string, len(check.SharedSpellings))
+	for sku, shared := range check.SharedSpellings {
+		sharedKeys[hold.SKUKey(sku)] = hold.SKUKey(shared)
+	}
+	held := make(map[string]bool, len(holds))
+	for _, h := range holds {
+		held[h.Key] = true
 	}
 
 	all := slices.Clone(holds)
 	for i, h := range holds {
-		if key, found := firstKeys[h.Key]; found {
-			all[i] = h.AsSpelling()
-			h.Key = key
-			all = append(all, h)
+		key, found := sharedKeys[h.Key]
+		if !found {
+			continue
 		}
+
+		shared := h
+		shared.Key = key
+		if held[key] {
+			all[i] = h.AsSpelling()
+		} else {
+			shared = shared.AsSpelling()
+		}
+		all = append(all, shared)
 	}
 	return all
 }

@@ -135,9 +135,9 @@ type Listing struct {
 	// AnyOptions means that the entry matches every line of the SKU that has no entry of its own. These lines share
 	// Quantities.Max.
 	AnyOptions bool
-	// FirstSpelling is another canonical SKU under which the shop has listed this limited product, or "". A sale counts
+	// SharedSpelling is a plainer canonical SKU under which the shop lists this limited product too, or "". A sale counts
 	// toward the limits of both.
-	FirstSpelling string
+	SharedSpelling string
 }
 
 // Check returns an [Invalid] error if a cart cannot store the listing's values.

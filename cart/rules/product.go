@@ -75,7 +75,7 @@ type product struct {
 	salesLimit int64
 	limited    bool
 
-	firstSpelling string // see [Listing.FirstSpelling]
+	sharedSpelling string // see [Listing.SharedSpelling]
 }
 
 // smallest returns the lowest quantity in which p is sold.
@@ -133,13 +133,13 @@ func (c Catalogs) product(currency, key string) product {
 		l, known := c.Live.Listing(currency, key)
 		limit := orNone(l.Quantities.SalesLimit)
 		if !known {
-			return product{source: unanswered, salesLimit: limit, limited: limit >= 0, firstSpelling: l.FirstSpelling}
+			return product{source: unanswered, salesLimit: limit, limited: limit >= 0, sharedSpelling: l.SharedSpelling}
 		}
 		return product{
 			source: fromShop, forSale: l.ForSale, anyOptions: l.AnyOptions, price: l.UnitPrice,
 			title: catalogText{listed: l.Title}, image: catalogText{listed: l.ImageURL},
 			minimum: l.Quantities.Min, step: l.Quantities.Step, maximum: orNone(l.Quantities.Max),
-			salesLimit: limit, limited: limit >= 0, firstSpelling: l.FirstSpelling,
+			salesLimit: limit, limited: limit >= 0, sharedSpelling: l.SharedSpelling,
 		}
 	case c.File != nil:
 		sku, _ := splitKey(key)

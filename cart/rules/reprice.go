@@ -26,8 +26,8 @@ type PriceCheck struct {
 
 	// SalesLimits has the lowest sales limit of each SKU that has one, by [CanonicalSKU].
 	SalesLimits map[string]int64
-	// FirstSpellings has the [Listing.FirstSpelling] of those SKUs in SalesLimits that have one.
-	FirstSpellings map[string]string
+	// SharedSpellings has the [Listing.SharedSpelling] of those SKUs in SalesLimits that have one.
+	SharedSpellings map[string]string
 	// LimitOnly has those SKUs in SalesLimits for which the catalog is no source of prices: all with
 	// [Catalogs.KeepPrices], and otherwise those that the products file does not sell in the cart's currency. It also has
 	// the SKUs of UnconfirmedLimits.
@@ -35,6 +35,9 @@ type PriceCheck struct {
 	// UnknownLimits has the canonical SKUs of the lines that need no price from the shop's endpoint, and for which it has
 	// not responded, unless they are among UnconfirmedLimits. It is set only if texts is false.
 	UnknownLimits []string
+	// Unlisted has the lines for which the catalog has neither a product nor a sales limit, by canonical SKU. Such a product may
+	// have been removed because it has reached its limit. It is set only if texts is false.
+	Unlisted map[string]LineID
 	// UnconfirmedLimits has the lines that may have another limit than in SalesLimits, because the shop's endpoint has not
 	// responded. Either it is down and no listing is cached, or [Catalogs.KeepPrices] uses the last known limit. It is set
 	// only if texts is false.
@@ -72,7 +75,7 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 		}
 		p := c.product(currency, l.Key)
 		if p.source != unanswered {
-			c.limitSales(&check, l.Key, &p)
+			c.checkLimit(&check, l.Key, &p, texts)
 		}
 		if err := c.checkQuantity(s, &p, l.Key, quantity, shared); err != nil {
 			check.Unavailable = append(check.Unavailable, UnavailableLine{lineViewOf(l, quantity), *err})

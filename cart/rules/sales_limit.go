@@ -51,7 +51,7 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 	}
 	switch p := c.product(currency, key); {
 	case p.source != unanswered:
-		c.limitSales(check, key, &p)
+		c.checkLimit(check, key, &p, forDisplay)
 	case forDisplay:
 	case p.limited && c.KeepPrices:
 		c.limitSales(check, key, &p)
@@ -68,16 +68,25 @@ func (c Catalogs) checkLimitOnly(check *PriceCheck, currency, key string, forDis
 	}
 }
 
-// limitSales records the sales limit of the line with the given key, if it has one.
-func (c Catalogs) limitSales(check *PriceCheck, key string, of *product) {
-	if !of.limited {
-		return
+// checkLimit records what the catalog says about the sales limit of the line with the given key.
+func (c Catalogs) checkLimit(check *PriceCheck, key string, of *product, forDisplay bool) {
+	listed := of.forSale || of.inOtherCurrency
+	switch {
+	case of.limited:
+		c.limitSales(check, key, of)
+	case !listed && of.source != noCatalog && !forDisplay:
+		sku, _ := splitKey(key)
+		check.Unlisted = with(check.Unlisted, CanonicalSKU(sku), lineIDOf(key))
 	}
+}
+
+// limitSales records the sales limit of the line with the given key, which must have one.
+func (c Catalogs) limitSales(check *PriceCheck, key string, of *product) {
 	sku, _ := splitKey(key)
 	sku = CanonicalSKU(sku)
 	check.SalesLimits = withLowest(check.SalesLimits, sku, of.salesLimit)
-	if of.firstSpelling != "" {
-		check.FirstSpellings = with(check.FirstSpellings, sku, of.firstSpelling)
+	if of.sharedSpelling != "" {
+		check.SharedSpellings = with(check.SharedSpellings, sku, of.sharedSpelling)
 	}
 	unlisted := of.source == fromFile && !of.forSale
 	if c.KeepPrices || unlisted {

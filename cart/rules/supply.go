@@ -6,6 +6,9 @@ type Supply struct {
 	Limited    bool
 	SalesLimit int64 // valid if Limited
 	Smallest   int64 // the lowest quantity in which it is sold
+
+	FromFile       bool   // the products file is its catalog
+	SharedSpelling string // see [Listing.SharedSpelling]
 }
 
 // SupplyStatus is the availability of a product, as the API spells it.
@@ -29,7 +32,10 @@ func (c Catalogs) Supply(currency, sku string) Supply {
 	case unanswered:
 		return Supply{Status: SupplyUnknown}
 	}
-	result := Supply{Status: SupplyAvailable, Limited: p.limited, SalesLimit: p.salesLimit, Smallest: p.smallest()}
+	result := Supply{
+		Status: SupplyAvailable, Limited: p.limited, SalesLimit: p.salesLimit, Smallest: p.smallest(),
+		FromFile: p.source == fromFile, SharedSpelling: p.sharedSpelling,
+	}
 	switch {
 	case !p.forSale:
 		result.Status = SupplyNotForSale

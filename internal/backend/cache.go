@@ -36,7 +36,7 @@ const (
 var segmentBudgets = [segments]int{plainItems: 32 << 20, itemsWithOptions: 32 << 20, notForSale: 4 << 20}
 
 // entryOverhead estimates the bytes of an entry, its map slot and its list element, without its texts.
-const entryOverhead = 288
+const entryOverhead = 320
 
 // cache holds the latest result for each item. An expired entry stays until it is replaced or evicted, because adds use
 // it while the shop is down.
@@ -53,11 +53,12 @@ type segment struct {
 	queue        list.List // of *entry; the front is the next candidate for eviction
 }
 
-// entry is a cached result. Its listing and expiry never change.
+// entry is a cached result. Its listing and times never change.
 type entry struct {
-	listing rules.Listing
-	expires time.Time
-	used    atomic.Bool // read since it was last a candidate for eviction
+	listing  rules.Listing
+	expires  time.Time
+	probedAt time.Time   // when the shop was last asked for the item's plain spellings; zero if never
+	used     atomic.Bool // read since it was last a candidate for eviction
 
 	key     string
 	segment *segment
@@ -73,7 +74,7 @@ func newCache(budgets [segments]int) *cache {
 }
 
 func (e *entry) size() int {
-	size := entryOverhead + len(e.key)
+	size := entryOverhead + len(e.key) + len(e.listing.SharedSpelling)
 	for _, text := range []*string{e.listing.Title, e.listing.ImageURL} {
 		if text != nil {
 			size += len(*text)
@@ -89,18 +90,18 @@ func (c *cache) get(key []byte) *entry {
 	return c.entries[string(key)]
 }
 
-// put stores the result for an item, and evicts other entries of its segment if necessary.
-func (c *cache) put(key string, item rules.Item, listing rules.Listing, expires time.Time) {
-	e := &entry{listing: listing, expires: expires, key: key, segment: &c.segments[plainItems]}
+// put stores a new entry for an item, and evicts other entries of its segment if necessary.
+func (c *cache) put(item rules.Item, e *entry) {
+	e.segment = &c.segments[plainItems]
 	switch {
-	case !listing.ForSale && listing.Quantities.SalesLimit == nil:
+	case !e.listing.ForSale && e.listing.Quantities.SalesLimit == nil:
 		e.segment = &c.segments[notForSale]
 	case len(item.Options) > 0:
 		e.segment = &c.segments[itemsWithOptions]
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old := c.entries[key]; old != nil {
+	if old := c.entries[e.key]; old != nil {
 		e.used.Store(true)
 		c.removeLocked(old)
 	}
@@ -112,7 +113,7 @@ func (c *cache) put(key string, item rules.Item, listing rules.Listing, expires 
 			c.removeLocked(candidate)
 		}
 	}
-	c.entries[key], e.element = e, s.queue.PushBack(e)
+	c.entries[e.key], e.element = e, s.queue.PushBack(e)
 	s.size += e.size()
 }
 

@@ -3,7 +3,6 @@ package backend
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"cartd/cart/rules"
 )
@@ -13,7 +12,7 @@ func TestEviction(t *testing.T) {
 	c := newCache([segments]int{budget, budget, budget})
 	key := func(it rules.Item) []byte { return appendKey(nil, "EUR", it) }
 	put := func(it rules.Item, forSale bool) {
-		c.put(string(key(it)), it, rules.Listing{ForSale: forSale}, time.Time{})
+		c.put(it, &entry{key: string(key(it)), listing: rules.Listing{ForSale: forSale}})
 	}
 	plain, popular, forgotten := item("MUG"), item("TEE", "size", "M"), item("TEE", "size", "XXS")
 	for _, it := range []rules.Item{plain, popular, forgotten} {

@@ -20,11 +20,10 @@ import (
 //
 // An item is in at most one request at a time, so a late response never replaces a newer result.
 type Catalog struct {
-	endpoint  *endpoint
-	cache     *cache
-	limits    limitReview
-	lost      lostLimits
-	spellings spellings
+	endpoint *endpoint
+	cache    *cache
+	limits   limitReview
+	lost     lostLimits
 
 	hits, expired, misses atomic.Int64
 
@@ -197,7 +196,7 @@ func (c *Catalog) queueLocked(priority int, b batch, items []rules.Item, keys []
 	for i, key := range keys {
 		l, queue := c.pending[key], needsQueue(key)
 		if l == nil {
-			l = &lookup{key: key, item: normalized(items[i]), done: make(chan struct{})}
+			l = &lookup{key: key, item: normalized(items[i]), queuedAt: time.Now(), done: make(chan struct{})}
 			l.item.Options = slices.Clone(l.item.Options) // the lookup may outlive the call
 			c.pending[key] = l
 		}
@@ -274,22 +273,44 @@ func (c *Catalog) send(b batch) {
 	}
 	c.warnOfLimits(c.limits.check(response.limited))
 
-	probing, cancel := context.WithTimeout(c.running, c.endpoint.opts.Timeout) // for all items together
-	defer cancel()
+	var ready, unprobed []*lookup
 	for i, l := range b.lookups {
 		r := response.results[i]
 		if r.err != nil {
 			l.err = r.err
+			ready = append(ready, l)
 			continue
 		}
+
 		l.listing = c.followLimit(l, r.listing)
-		l.listing.FirstSpelling = c.firstSpelling(probing, b.currency, l.item, l.listing)
-		c.cache.put(l.key, l.item, l.listing, sent.Add(response.ttl))
-		if l.listing.ForSale {
-			c.lastListed.Store(&listedItem{b.currency, l.item})
+		if c.recallSpelling(l) {
+			unprobed = append(unprobed, l)
+		} else {
+			ready = append(ready, l)
 		}
 	}
-	c.finish(b.lookups, nil)
+
+	expires := sent.Add(response.ttl)
+	c.publish(b.currency, ready, expires)
+	if len(unprobed) > 0 {
+		c.findSpellings(b.currency, unprobed)
+		c.publish(b.currency, unprobed, expires)
+	}
+}
+
+// publish caches the listings of the lookups that have one, and finishes all.
+func (c *Catalog) publish(currency string, lookups []*lookup, expires time.Time) {
+	for _, l := range lookups {
+		if l.err != nil {
+			continue
+		}
+
+		c.cache.put(l.item, &entry{key: l.key, listing: l.listing, expires: expires, probedAt: l.probedAt})
+		if l.listing.ForSale {
+			c.lastListed.Store(&listedItem{currency, l.item})
+		}
+	}
+	c.finish(lookups, nil)
 }
 
 // finish wakes the callers that wait for the given lookups. If err is not nil, it becomes the result of all of them.

@@ -97,7 +97,7 @@ func decodeLookup(body []byte, currency string, items []rules.Item) (catalogResp
 			return catalogResponse{}, err
 		}
 		if !requested && stray == nil {
-			stray = invalidf("%s has the SKU %.64q, which was not requested; respond only for the requested items, with their spelling",
+			stray = invalidf("%s has the SKU %.64q, which was not requested; list an item only if a request has exactly its SKU",
 				pointer, sku)
 		}
 	}

@@ -273,7 +273,8 @@ func TestCloseEndsLookups(t *testing.T) {
 func warmCatalog(t testing.TB, it rules.Item) *Catalog {
 	c := NewCatalog(Options{})
 	t.Cleanup(c.Close)
-	c.cache.put(string(appendKey(nil, "EUR", it)), it, rules.Listing{ForSale: true, Title: new("Mug")}, time.Now().Add(time.Hour))
+	listing := rules.Listing{ForSale: true, Title: new("Mug")}
+	c.cache.put(it, &entry{key: string(appendKey(nil, "EUR", it)), listing: listing, expires: time.Now().Add(time.Hour)})
 	return c
 }
 

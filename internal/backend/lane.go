@@ -47,8 +47,9 @@ const (
 
 // lookup is a pending question about one item, which all callers that need the item share.
 type lookup struct {
-	key  string
-	item rules.Item
+	key      string
+	item     rules.Item
+	queuedAt time.Time // when its first caller asked
 
 	// Catalog.mu guards these fields.
 	lane     int       // the highest lane whose queue has the lookup
@@ -56,9 +57,10 @@ type lookup struct {
 	taken    bool      // no longer waiting in any queue
 	forLimit bool      // a caller of StartLimits needs the item
 
-	done    chan struct{} // closed once the result is set
-	listing rules.Listing
-	err     error
+	done     chan struct{} // closed once the result is set
+	listing  rules.Listing
+	probedAt time.Time // see entry.probedAt
+	err      error
 }
 
 // batch is a list of at most maxItems lookups in one currency.

@@ -11,7 +11,7 @@ type limitedItem struct {
 	hasOptions bool
 }
 
-// maxReviewed bounds the SKUs for which the client remembers a spelling or a lost limit.
+// maxReviewed bounds the SKUs for which the client remembers a lost limit.
 const maxReviewed = 10_000
 
 // limitReview finds sales limits that are valid, but probably do not do what the shop expects.
@@ -19,7 +19,7 @@ type limitReview struct {
 	mu sync.Mutex
 
 	// Each kind of warning keeps its first example, because one mistake in an endpoint affects all products.
-	aboutCase, aboutOptions string
+	aboutSpelling, aboutOptions string
 }
 
 // check returns the warnings that are new because of the items.
@@ -37,15 +37,15 @@ func (r *limitReview) check(items []limitedItem) (warnings []string) {
 }
 
 // checkSpellings returns a warning, if it is new, about two spellings under which the shop lists one limited product.
-func (r *limitReview) checkSpellings(first, other string) (warnings []string) {
+func (r *limitReview) checkSpellings(plain, other string) (warnings []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.aboutCase != "" {
+	if r.aboutSpelling != "" {
 		return nil
 	}
-	r.aboutCase = fmt.Sprintf("%q and %q differ only in case, and a node counts them together only once it has seen both; "+
-		"list an item only if its SKU matches exactly", first, other)
-	return []string{r.aboutCase}
+	r.aboutSpelling = fmt.Sprintf("%q and %q seem to be one product, so they share one count, but another spelling may get a count of its own; "+
+		"respond with the SKU as your shop spells it", plain, other)
+	return []string{r.aboutSpelling}
 }
 
 func (c *Catalog) warnOfLimits(warnings []string) {
@@ -59,7 +59,7 @@ func (c *Catalog) LimitWarnings() (warnings []string) {
 	r := &c.limits
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, warning := range []string{r.aboutCase, r.aboutOptions} {
+	for _, warning := range []string{r.aboutSpelling, r.aboutOptions} {
 		if warning != "" {
 			warnings = append(warnings, warning)
 		}

@@ -2,120 +2,123 @@ package backend
 
 import (
 	"context"
+	"slices"
 	"strings"
-	"sync"
 	"time"
-	"unicode"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/stabletext"
 )
 
-// spellings finds limited products that the shop lists under several spellings of their SKU, because its database ignores
-// case. The ledger counts each spelling separately, so each could sell the whole limit.
+// A shop's database may ignore case, accents and leading zeros, and its endpoint may repeat the requested spelling. The ledger
+// counts each spelling separately, so each could sell a whole limit.
 //
-// The responses do not show which spelling is the shop's own. Refusing all but the first would let one shopper take a
-// product off sale, so the later ones are sold, and count toward the first as well.
-type spellings struct {
-	mu       sync.Mutex
-	byFolded map[string]spelling // by the lowercase SKU; starts afresh after maxReviewed SKUs
-}
+// The client therefore probes: it also asks for the plain spellings of a limited item. If the shop lists the same product under
+// one, a sale counts there too. All nodes reach the same result, whichever spellings they have seen.
 
-// spelling is the first spelling of a limited SKU.
-type spelling struct {
-	sku         string
-	ignoresCase bool      // the shop lists the same product under other spellings
-	probedAt    time.Time // when ignoresCase was determined
-}
-
-// reprobeAfter bounds the probes that made-up spellings cause, and the time until a corrected endpoint is noticed.
+// reprobeAfter bounds the probes for an item, and the time until a corrected endpoint is noticed.
 const reprobeAfter = time.Minute
 
-// first returns the first spelling of sku, which is sku itself if it is new.
-func (s *spellings) first(sku string) spelling {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	folded := strings.ToLower(sku)
-	if first, known := s.byFolded[folded]; known {
-		return first
-	}
-	if s.byFolded == nil || len(s.byFolded) >= maxReviewed {
-		s.byFolded = make(map[string]spelling)
-	}
-	s.byFolded[folded] = spelling{sku: sku}
-	return s.byFolded[folded]
+// plainSpellings returns the other spellings under which the sales of a canonical SKU may count, plainest first. The ledger
+// counts by the results, so they must never change.
+func plainSpellings(sku string) []string {
+	upper := rules.CanonicalSKU(stabletext.Unicode17.ToUpper(sku))
+	bare := stabletext.Unicode17.ToUpper(stabletext.Unicode17.WithoutMarks(sku))
+	plainest := rules.CanonicalSKU(strings.TrimLeft(bare, "0"))
+
+	spellings := slices.Compact([]string{plainest, upper}) // some databases ignore only case
+	return slices.DeleteFunc(spellings, func(other string) bool { return other == sku || other == "" })
 }
 
-func (s *spellings) update(first spelling) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.byFolded[strings.ToLower(first.sku)] = first
+// recallSpelling gives a lookup with a new listing the result of its last probe, and reports whether another is due.
+func (c *Catalog) recallSpelling(l *lookup) (due bool) {
+	if l.listing.Quantities.SalesLimit == nil {
+		return false
+	}
+	if old := c.cache.get([]byte(l.key)); old != nil {
+		l.listing.SharedSpelling = old.listing.SharedSpelling
+		l.probedAt = old.probedAt
+	}
+	return l.listing.ForSale && time.Since(l.probedAt) >= reprobeAfter && len(plainSpellings(l.item.SKU)) > 0
 }
 
-// firstSpelling returns [rules.Listing.FirstSpelling] for the listing of an item. It may ask the shop.
-func (c *Catalog) firstSpelling(ctx context.Context, currency string, item rules.Item, listing rules.Listing) string {
-	if listing.Quantities.SalesLimit == nil {
-		return ""
+// findSpellings sets the shared spellings of the lookups' listings. It ends before any caller gives up, and keeps the earlier
+// results if the shop fails, because some healthy shops fail or hang for an unknown SKU.
+func (c *Catalog) findSpellings(currency string, lookups []*lookup) {
+	first := slices.MinFunc(lookups, func(a, b *lookup) int { return a.queuedAt.Compare(b.queuedAt) })
+	remaining := c.endpoint.opts.Timeout - time.Since(first.queuedAt)
+	if remaining <= 0 {
+		return
 	}
-	first := c.spellings.first(item.SKU)
-	if first.sku == item.SKU {
-		return ""
-	}
+	ctx, cancel := context.WithTimeout(c.running, remaining*3/4)
+	defer cancel()
 
-	if time.Since(first.probedAt) >= reprobeAfter {
-		if same, ok := c.isSameProduct(ctx, currency, item, listing, first.sku); ok {
-			first.ignoresCase = same
-			first.probedAt = time.Now()
-			c.spellings.update(first)
+	for some := range slices.Chunk(lookups, maxItems/2) { // an item has up to two plain spellings
+		found := c.probe(ctx, currency, some)
+		for _, l := range some {
+			l.probedAt = time.Now()
+			if found != nil {
+				c.setSpelling(l, currency, found)
+			}
 		}
 	}
-	if !first.ignoresCase {
-		return ""
-	}
-	c.warnOfLimits(c.limits.checkSpellings(first.sku, item.SKU))
-	return first.sku
 }
 
-// isSameProduct reports whether item and the SKU other are one product, and not two whose SKUs differ only in case. ok is
-// false if the shop does not respond.
-//
-// Only a shop that ignores case lists a third spelling too. A SKU with one letter has none, so the listings are compared.
-func (c *Catalog) isSameProduct(ctx context.Context, currency string, item rules.Item, listing rules.Listing, other string) (same, ok bool) {
-	if third := thirdSpelling(item.SKU, other); third != "" {
-		found, ok := c.probe(ctx, currency, rules.Item{SKU: third, Options: item.Options})
-		return found.Quantities.SalesLimit != nil, ok
+// plainItemsOf returns an item in each of its plain spellings.
+func plainItemsOf(item rules.Item) (items []rules.Item) {
+	for _, sku := range plainSpellings(item.SKU) {
+		items = append(items, rules.Item{SKU: sku, Options: item.Options})
 	}
-	found, ok := c.probe(ctx, currency, rules.Item{SKU: other, Options: item.Options})
-	return sameTerms(found, listing) && strings.EqualFold(titleOf(found), titleOf(listing)), ok
+	return items
 }
 
-// probe asks the shop for an item. It records no failure, because some healthy shops fail a request for an unknown SKU.
-func (c *Catalog) probe(ctx context.Context, currency string, item rules.Item) (_ rules.Listing, ok bool) {
-	items := []rules.Item{item}
+// probe asks the shop for the plain spellings of the lookups' items, and returns the listings by key. It returns nil if the request
+// fails, and records no failure.
+func (c *Catalog) probe(ctx context.Context, currency string, lookups []*lookup) map[string]rules.Listing {
+	var items []rules.Item
+	var keys []string
+	for _, l := range lookups {
+		for _, item := range plainItemsOf(l.item) {
+			if key := string(appendKey(nil, currency, item)); !slices.Contains(keys, key) {
+				items = append(items, item)
+				keys = append(keys, key)
+			}
+		}
+	}
+
 	body, failure := c.endpoint.post(ctx, c.endpoint.client, encodeLookup(currency, items))
 	if failure != nil {
-		return rules.Listing{}, false
+		return nil
 	}
 	response, _ := decodeLookup(body, currency, items) // an item with an error is not listed
 	if response.results == nil {
-		return rules.Listing{}, false
+		return nil
 	}
-	return response.results[0].listing, true
+
+	found := make(map[string]rules.Listing, len(keys))
+	for i, key := range keys {
+		found[key] = response.results[i].listing
+	}
+	return found
 }
 
-// thirdSpelling returns sku with one letter in the other case, such that it also differs from other. It returns "" if
-// that is impossible.
-func thirdSpelling(sku, other string) string {
-	for i, letter := range sku {
-		flipped := unicode.ToUpper(letter)
-		if flipped == letter {
-			flipped = unicode.ToLower(letter)
-		}
-		third := sku[:i] + string(flipped) + sku[i+len(string(letter)):]
-		if third != sku && third != other {
-			return third
+// setSpelling sets the shared spelling of a lookup's listing from the result of a probe.
+func (c *Catalog) setSpelling(l *lookup, currency string, found map[string]rules.Listing) {
+	l.listing.SharedSpelling = ""
+	for _, item := range plainItemsOf(l.item) {
+		if isSameProduct(l.listing, found[string(appendKey(nil, currency, item))]) {
+			l.listing.SharedSpelling = item.SKU
+			c.warnOfLimits(c.limits.checkSpellings(item.SKU, l.item.SKU))
+			return
 		}
 	}
-	return ""
+}
+
+// isSameProduct reports whether two listings have the same title and terms. It disregards the maximum quantity, because a sale
+// between the two lookups may have lowered it.
+func isSameProduct(a, b rules.Listing) bool {
+	a.Quantities.Max, b.Quantities.Max = nil, nil
+	return sameTerms(a, b) && titleOf(a) == titleOf(b)
 }
 
 func titleOf(l rules.Listing) string {

@@ -1,10 +1,12 @@
 package backend
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -34,7 +36,7 @@ func sellMatching(limitOf func(sku string) int) http.HandlerFunc {
 	}
 }
 
-func ignoringCase(string) int { return 2 }
+func matchingAll(string) int { return 2 }
 
 func exactly(limits map[string]int) func(string) int {
 	return func(sku string) int { return limits[sku] }
@@ -57,81 +59,127 @@ func wantKeys(t *testing.T, quotes *quote.Service, sku, want string) {
 }
 
 func TestSpellingsOfOneProductShareItsLimit(t *testing.T) {
-	for _, spellings := range [][]string{{"SHOE", "shoe", "Shoe", "sHOE"}, {"shoe", "SHOE"}, {"A-1", "a-1"}, {"ÄÖ", "äö"}} {
+	for plain, others := range map[string][]string{"SHOE": {"shoe", "Shoe", "SHÖE", "0shoé"}, "42": {"042", "0042"}} {
 		synctest.Test(t, func(t *testing.T) {
-			shop := newShop(t, sellMatching(ignoringCase))
+			shop := newShop(t, sellMatching(matchingAll))
 			quotes := quotesWith(t, shop.catalog())
-			first := spellings[0]
-			wantKeys(t, quotes, first, "sku:"+first)
-			for _, other := range spellings[1:] {
-				wantKeys(t, quotes, other, "spelling:"+other+" sku:"+first)
+			for _, other := range others { // the node has not seen the plain spelling
+				wantKeys(t, quotes, other, "sku:"+other+" spelling:"+plain)
 			}
-			wantKeys(t, quotes, first, "sku:"+first)
+			wantKeys(t, quotes, plain, "sku:"+plain)
 
-			shop.wantRequests(2*(len(spellings)+1) + 1) // only one is a probe
-			if strings.Count(shop.logged(), "differ only in case") != 1 {
+			shop.wantRequests(2*(len(others)+1) + len(others)) // one probe for each spelling
+			if strings.Count(shop.logged(), "seem to be one product") != 1 {
 				t.Errorf("got the log %s", shop.logged())
 			}
 		})
 	}
 }
 
-func TestLaterSpellingKeepsItsOwnCount(t *testing.T) {
+func TestEndpointThatIgnoresOnlyCase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		quotes := quotesWith(t, newShop(t, sellMatching(ignoringCase)).catalog())
-		wantKeys(t, quotes, "shoe", "sku:shoe")
-		q, err := priceCheckout(t, quotes, []rules.Item{item("SHOE")}, nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		merged := hold.Merge(q.Holds)
-		for _, key := range []string{"sku:SHOE", "sku:shoe"} {
-			if !slices.ContainsFunc(merged, func(h hold.Hold) bool { return h.Hash == hold.HashOf(key) }) {
-				t.Errorf("the ledger would not count %s: %+v", key, merged)
-			}
-		}
+		limitOf := func(sku string) int { return map[string]int{"0CAFÉ": 2}[strings.ToUpper(sku)] }
+		quotes := quotesWith(t, newShop(t, sellMatching(limitOf)).catalog())
+		wantKeys(t, quotes, "0café", "sku:0café spelling:0CAFÉ")
+		wantKeys(t, quotes, "0CAFÉ", "sku:0CAFÉ")
 	})
 }
 
-func TestProductsThatDifferInCaseKeepTheirOwnLimits(t *testing.T) {
-	failsForOthers := func(sku string) int {
-		if slices.Contains([]string{"SHOE", "shoe"}, sku) {
-			return 2
-		}
-		return -1
+// A shop books the quantities of the holds with the prefix sku:, and the ledger counts by hash.
+func TestSpellingsAreBookedOnceAndCountedTwice(t *testing.T) {
+	for _, skus := range [][]string{{"shoe"}, {"shoe", "SHOE"}, {"shoe", "Shoe"}, {"SHOE", "shoe", "Shoe"}} {
+		synctest.Test(t, func(t *testing.T) {
+			var items []rules.Item
+			for _, sku := range skus {
+				items = append(items, item(sku))
+			}
+			q, err := priceCheckout(t, quotesWith(t, newShop(t, sellMatching(matchingAll)).catalog()), items, nil, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var booked int64
+			counted := make(map[hold.Hash]int64)
+			for _, h := range hold.Merge(q.Holds) {
+				counted[h.Hash] = h.Quantity
+				if strings.HasPrefix(h.Key, "sku:") {
+					booked += h.Quantity
+				}
+			}
+			units := int64(len(skus))
+			if booked != units || counted[hold.HashOf("sku:SHOE")] != units || counted[hold.HashOf("sku:shoe")] != 1 {
+				t.Errorf("%v: got the holds %+v", skus, hold.Merge(q.Holds))
+			}
+		})
 	}
-	for name, test := range map[string]struct {
-		first, second string
-		limitOf       func(string) int
-	}{
-		"same terms":             {"SHOE", "shoe", exactly(map[string]int{"SHOE": 2, "shoe": 2})},
-		"one letter":             {"A-1", "a-1", exactly(map[string]int{"A-1": 2, "a-1": 3})},
-		"fails for unknown SKUs": {"SHOE", "shoe", failsForOthers},
+}
+
+func TestProductsWithSimilarSKUsKeepTheirOwnLimits(t *testing.T) {
+	failsForOthers := func(sku string) int { return cmp.Or(map[string]int{"shoe": 2}[sku], -1) }
+	hangsForOthers := func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if bytes.Contains(body, []byte("SHOE")) {
+			<-r.Context().Done()
+			return
+		}
+		_, _ = io.WriteString(w, `{"items":[{"sku":"shoe","unit_price":100,"sales_limit":2}]}`)
+	}
+	const twoTitles = `{"items":[{"sku":"shoe","title":"Left","unit_price":100,"sales_limit":2},
+		{"sku":"SHOE","title":"Right","unit_price":100,"sales_limit":2}]}`
+
+	for name, endpoint := range map[string]http.HandlerFunc{
+		"exact match":            sellMatching(exactly(map[string]int{"shoe": 2})),
+		"another limit":          sellMatching(exactly(map[string]int{"shoe": 2, "SHOE": 3})),
+		"another title":          respond(twoTitles),
+		"the shop's spelling":    respond(`{"items":[{"sku":"shoe","unit_price":100,"sales_limit":2}]}`),
+		"fails for unknown SKUs": sellMatching(failsForOthers),
+		"hangs for unknown SKUs": hangsForOthers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				shop := newShop(t, sellMatching(test.limitOf))
-				quotes := quotesWith(t, shop.catalog())
-				wantKeys(t, quotes, test.first, "sku:"+test.first)
-				wantKeys(t, quotes, test.second, "sku:"+test.second)
-				if log := shop.logged(); log != "" {
-					t.Errorf("got the log %s", log)
+				shop := newShop(t, endpoint)
+				catalog := shop.catalog()
+				wantKeys(t, quotesWith(t, catalog), "shoe", "sku:shoe")
+				if stats := catalog.Stats(); stats.LastError != nil || len(catalog.LimitWarnings()) > 0 {
+					t.Errorf("got the error %v and the warnings %q", stats.LastError, catalog.LimitWarnings())
 				}
 			})
 		})
 	}
 }
 
-func TestCorrectedEndpointEndsTheSharedLimit(t *testing.T) {
+func TestOnlyLimitedItemsAreProbedAndTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shop := newShop(t, sellMatching(ignoringCase))
-		quotes := quotesWith(t, shop.catalog())
-		wantKeys(t, quotes, "shoe", "sku:shoe")
-		wantKeys(t, quotes, "SHOE", "spelling:SHOE sku:shoe")
+		items := []rules.Item{item("a"), item("b"), item("c")}
+		shop := newShop(t, respond(`{"items":[{"sku":"a","unit_price":1},{"sku":"b","unit_price":1},{"sku":"c","unit_price":1}]}`))
+		catalog := shop.catalog()
+		fetch := func(requests int) {
+			t.Helper()
+			if _, err := catalog.Fetch(t.Context(), "EUR", items); err != nil {
+				t.Fatal(err)
+			}
+			shop.wantRequests(requests)
+		}
 
-		shop.use(sellMatching(exactly(map[string]int{"SHOE": 2})))
-		synctest.Sleep(2 * defaultTTL)
-		wantKeys(t, quotes, "SHOE", "sku:SHOE")
+		fetch(1)
+		shop.use(sellMatching(matchingAll))
+		fetch(3)
+		fetch(4)
+	})
+}
+
+func TestSharedSpellingLastsUntilAProbeSucceeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shop := newShop(t, sellMatching(matchingAll))
+		quotes := quotesWith(t, shop.catalog())
+		wantKeys(t, quotes, "shoe", "sku:shoe spelling:SHOE")
+
+		shop.use(sellMatching(exactly(map[string]int{"shoe": 2, "SHOE": -1})))
+		synctest.Sleep(2 * reprobeAfter)
+		wantKeys(t, quotes, "shoe", "sku:shoe spelling:SHOE")
+
+		shop.use(sellMatching(exactly(map[string]int{"shoe": 2})))
+		synctest.Sleep(2 * reprobeAfter)
+		wantKeys(t, quotes, "shoe", "sku:shoe")
 	})
 }

@@ -53,6 +53,13 @@ func newReport(file string) *Report {
 	}
 }
 
+// LacksLimitColumn reports whether the file has a header row without a column for sales limits. JSON and XML have no header, so a
+// missing field there is like an empty cell.
+func (rep *Report) LacksLimitColumn() bool {
+	hasHeader := rep.FileType == "CSV" || rep.FileType == "XLSX"
+	return hasHeader && !slices.ContainsFunc(rep.Columns, func(c Column) bool { return c.Field == fieldKeys[salesLimit] })
+}
+
 // Column says which column of the file was used for a field.
 type Column struct {
 	Field   string `json:"field"` // as in --products-columns

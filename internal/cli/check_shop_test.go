@@ -121,5 +121,5 @@ func TestCheckWarnsAboutLimits(t *testing.T) {
 	}))
 	defer shop.Close()
 	checkShop(t, "whsec_"+keygen(t), "--sample-sku SHOE --sample-options size=42 --catalog-url "+shop.URL, 0,
-		`warning: "SHOE" and "shoe" differ only in case`, `warning: "SHOE" has a sales_limit for one choice of options`)
+		`warning: "SHOE" and "shoe" seem to be one product`, `warning: "SHOE" has a sales_limit for one choice of options`)
 }

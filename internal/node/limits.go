@@ -56,7 +56,7 @@ func (n *Node) limitNotes() (notes []string) {
 		notes = append(notes, "a new products file has lifted the sales limit of "+lifted)
 	}
 	if removed := file.Limits().Removed; removed != "" {
-		effect := "a back end can sell any number"
+		effect := "a back end can sell it only if no payment has counted toward that limit"
 		if n.config.KeepPrices {
 			effect = "it applies only until this node restarts"
 		}

@@ -94,6 +94,7 @@ func (n *Node) pricingStatus(doc *status.Document) *status.Pricing {
 	}
 	if file := n.files[n.config.Catalog.Flag()]; file != nil {
 		report.NotSold = file.Shortfall()
+		report.KeptLimits = file.Limits().Kept
 	}
 	if p.catalog != nil {
 		s := p.catalog.Stats()

@@ -55,6 +55,34 @@ func (v Version) NFC(text string) string {
 	}
 }
 
+// ToUpper is like [strings.ToUpper].
+func (v Version) ToUpper(text string) string {
+	return strings.Map(func(r rune) rune {
+		upper := unicode.ToUpper(r)
+		if v.lacks(r) || v.lacks(upper) {
+			return r
+		}
+		return upper
+	}, text)
+}
+
+// WithoutMarks returns text without accents and other nonspacing marks, in Normalization Form C.
+func (v Version) WithoutMarks(text string) string {
+	var bare strings.Builder
+	for _, r := range text {
+		if v.lacks(r) {
+			bare.WriteRune(r)
+			continue
+		}
+		for _, part := range norm.NFD.String(string(r)) {
+			if !unicode.Is(unicode.Mn, part) {
+				bare.WriteRune(part)
+			}
+		}
+	}
+	return v.NFC(bare.String())
+}
+
 // Quote is like [strconv.Quote] and the verb %q.
 func (v Version) Quote(text string) string {
 	var quoted strings.Builder

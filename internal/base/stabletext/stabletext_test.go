@@ -13,9 +13,11 @@ import (
 // Go changes one, make an exception for the reclassified character; stored data depends on these results.
 func TestResultsOutliveGoVersions(t *testing.T) {
 	functions := map[string]func(Version, rune) string{
-		"IsSpace":     func(v Version, r rune) string { return strconv.FormatBool(v.IsSpace(r)) },
-		"IsInvisible": func(v Version, r rune) string { return strconv.FormatBool(v.IsInvisible(r)) },
-		"Quote":       func(v Version, r rune) string { return v.Quote(string(r)) },
+		"IsSpace":      func(v Version, r rune) string { return strconv.FormatBool(v.IsSpace(r)) },
+		"IsInvisible":  func(v Version, r rune) string { return strconv.FormatBool(v.IsInvisible(r)) },
+		"Quote":        func(v Version, r rune) string { return v.Quote(string(r)) },
+		"ToUpper":      func(v Version, r rune) string { return v.ToUpper(string(r)) },
+		"WithoutMarks": func(v Version, r rune) string { return v.WithoutMarks(string(r)) },
 		"NFC": func(v Version, r rune) string {
 			return v.NFC(strings.ReplaceAll("e\u0301_\u0323__\u0307", "_", string(r)))
 		},
@@ -31,6 +33,8 @@ func TestResultsOutliveGoVersions(t *testing.T) {
 		{"IsInvisible", 17, "c86d1c19cdf8399e"},
 		{"Quote", 15, "27b60fb5598d55ef"},
 		{"Quote", 17, "817becffb18fb609"},
+		{"ToUpper", 17, "31672075079ec929"},
+		{"WithoutMarks", 17, "bd09c1a56bd966d0"},
 		{"NFC", 15, "5ef8c1c70ec2c39a"},
 		{"NFC", 17, "d44308dfe15fe7ac"},
 	} {

@@ -19,8 +19,10 @@ type Limits struct {
 	Summary string
 	// Lifted names the products that have had a limit since the start, and are now for sale without one. It may be empty.
 	Lifted string
-	// Removed is like Lifted, for the products that are no longer for sale. A back end or --keep-prices can still sell them.
+	// Removed is like Lifted, for the products that are no longer for sale.
 	Removed string
+	// Kept is like Lifted, for the products that keep their earlier limits, because the file has lost the whole column.
+	Kept string
 }
 
 // Limits returns the state of the sales limits. w must come from [Catalog].
@@ -29,58 +31,84 @@ func (w *Watch) Limits() Limits { return *w.limits.current.Load() }
 // limitTracker follows the sales limits through the versions of a products file.
 type limitTracker struct {
 	current atomic.Pointer[Limits]
-	lost    map[string]bool // the SKUs whose limit is no longer in the file; true once they were reported as for sale
+	lost    map[string]*lostLimit // by the SKUs whose limit is no longer in the file
 }
 
-// update records that the report's catalog replaces before, which may be nil. It reports whether that has lifted a limit, and
-// returns the limited SKUs that it has removed.
-func (t *limitTracker) update(before *rules.Catalogue, report *catalog.Report) (newlyLifted bool, newlyRemoved []string) {
-	after := report.Catalogue
+// lostLimit is the last limit that the file had for a SKU.
+type lostLimit struct {
+	limit  int64
+	lifted bool // the product has since been for sale without a limit
+}
+
+// noteLosses records the limits of before, which may be nil, that after omits. It returns the SKUs of those that are not for sale.
+func (t *limitTracker) noteLosses(before, after *rules.Catalogue) (newlyRemoved []string) {
 	if t.lost == nil {
-		t.lost = make(map[string]bool)
+		t.lost = make(map[string]*lostLimit)
 	}
-	for sku := range before.SalesLimits() {
+	for sku, limit := range before.SalesLimits() {
 		_, limited := after.SalesLimit(sku)
-		_, known := t.lost[sku]
-		if limited || known {
+		if limited || t.lost[sku] != nil {
 			continue
 		}
-		t.lost[sku] = false
+
+		t.lost[sku] = &lostLimit{limit: limit}
 		if !isForSale(after, sku) {
 			newlyRemoved = append(newlyRemoved, sku)
 		}
 	}
-	var lifted, removed []string
-	for sku, reported := range t.lost {
+	return newlyRemoved
+}
+
+// update decides on the lost limits for a new version of the file, and reports whether that has lifted one. If the file lacks the
+// whole column, as a new export does, update adds the limits of its products to the report's catalog.
+func (t *limitTracker) update(report *catalog.Report) (newlyLifted bool) {
+	after := report.Catalogue
+	lacksColumn := report.LacksLimitColumn()
+
+	var lifted, removed, kept []string
+	for sku, lost := range t.lost {
 		_, limited := after.SalesLimit(sku)
+		forSale := isForSale(after, sku)
 		switch {
 		case limited:
 			delete(t.lost, sku)
-		case isForSale(after, sku):
+		case forSale && lacksColumn && !lost.lifted:
+			after.LimitSales(sku, lost.limit)
+			kept = append(kept, sku)
+		case forSale:
 			lifted = append(lifted, sku)
-			newlyLifted = newlyLifted || !reported
-			t.lost[sku] = true
-		case !reported:
+			newlyLifted = newlyLifted || !lost.lifted
+			lost.lifted = true
+		case !lost.lifted:
 			removed = append(removed, sku)
 		}
 	}
-	t.current.Store(&Limits{Summary: summarizeLimits(after), Lifted: NameSKUs(lifted), Removed: NameSKUs(removed)})
-	return newlyLifted, newlyRemoved
+
+	t.current.Store(&Limits{Summary: summarizeLimits(after), Lifted: NameSKUs(lifted), Removed: NameSKUs(removed), Kept: NameSKUs(kept)})
+	return newlyLifted
 }
 
-// reviewLimits logs the sales limits that a new version of the file omits. With KeepLimits, it adds those of the removed
-// products to the report's catalog, which must not be in use yet.
+// reviewLimits logs the sales limits that a new version of the file omits, and adds those that stay to the report's catalog, which
+// must not be in use yet.
 func (f *catalogFile) reviewLimits(before *rules.Catalogue, report *catalog.Report) {
 	after := report.Catalogue
-	lifted, removed := f.limits.update(before, report)
+	removed := f.limits.noteLosses(before, after)
+	lifted := f.limits.update(report)
+	limits := f.limits.current.Load()
+
 	if lifted {
 		f.log.Warn("products have lost their sales limit, and are now sold without one; unless this is intended, restore their sales_limit",
-			"file", f.File, "skus", f.limits.current.Load().Lifted)
+			"file", f.File, "skus", limits.Lifted)
+	}
+	if limits.Kept != "" {
+		f.log.Warn("the products file has lost the column sales_limit; keeping the limits until the node restarts; "+
+			"restore the column, and leave a cell empty to lift its limit", "file", f.File, "skus", limits.Kept)
 	}
 	if len(removed) > 0 {
 		f.log.Warn("limited products were removed from the file; if a back end or --keep-prices still sells them, restore their sales_limit",
 			"file", f.File, "skus", NameSKUs(removed), "kept_until_restart", f.KeepLimits)
 	}
+
 	if !f.KeepLimits {
 		return
 	}

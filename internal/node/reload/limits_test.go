@@ -13,8 +13,8 @@ import (
 
 func TestLiftedLimitsAreReported(t *testing.T) {
 	const (
-		limited  = "sku,price,sales_limit\nSHOE,99,2\nMUG,14,\n"
-		exported = "sku,price\nSHOE,99\nMUG,14\n"
+		limited = "sku,price,sales_limit\nSHOE,99,2\nMUG,14,\n"
+		emptied = "sku,price,sales_limit\nSHOE,99,\nMUG,14,\n"
 	)
 	var log strings.Builder
 	source := CatalogSource{File: filetest.New(t, limited), Stock: true, Currency: "EUR"}
@@ -27,12 +27,12 @@ func TestLiftedLimitsAreReported(t *testing.T) {
 		content, lifted   string
 		warns, sameLimits bool
 	}{
-		{content: exported, lifted: "SHOE", warns: true},
-		{content: exported + "CAP,20\n", lifted: "SHOE"},
+		{content: emptied, lifted: "SHOE", warns: true},
+		{content: emptied + "CAP,20,\n", lifted: "SHOE"},
 		{content: limited + "CAP,20,\n", sameLimits: true},
 		{content: strings.Replace(limited, ",2", ",3", 1)},
 		{content: "sku,price\nMUG,14\n"},
-		{content: exported, lifted: "SHOE", warns: true},
+		{content: emptied, lifted: "SHOE", warns: true},
 	} {
 		log.Reset()
 		filetest.ReplaceAged(t, source.File, step.content, time.Hour)
@@ -40,6 +40,41 @@ func TestLiftedLimitsAreReported(t *testing.T) {
 		got, warned := w.Limits(), strings.Contains(log.String(), "lost their sales limit")
 		if got.Lifted != step.lifted || warned != step.warns || (got.Summary == first) != step.sameLimits {
 			t.Errorf("%+v: got %+v and the log %q", step, got, &log)
+		}
+	}
+}
+
+func TestLimitsOutliveTheirColumn(t *testing.T) {
+	const (
+		limited  = "sku,price,sales_limit\nSHOE,99,2\nMUG,14,\n"
+		exported = "sku,price\nSHOE,98\nMUG,14\n"
+	)
+	var current atomic.Pointer[rules.Catalogue]
+	source := CatalogSource{File: filetest.New(t, limited), Stock: true, Currency: "EUR"}
+	w, err := Catalog(source, &current, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for i, step := range []struct {
+		content, kept string
+		limit         int64 // 0 for none
+	}{
+		{exported, "SHOE", 2},
+		{exported + "CAP,20\n", "SHOE", 2},
+		{"sku,price\nMUG,14\nCAP,20\n", "", 0},
+		{exported, "SHOE", 2},
+		{strings.Replace(limited, ",2", ",5", 1), "", 5},
+		{exported, "SHOE", 5},
+		{strings.Replace(limited, ",2", ",", 1), "", 0},
+		{exported, "", 0},
+		{limited, "", 2},
+		{`[{"sku":"SHOE","price":"99"},{"sku":"MUG","price":"14"}]`, "", 0}, // JSON has no header
+	} {
+		filetest.ReplaceAged(t, source.File, step.content, time.Hour)
+		w.Reload()
+		if limit, _ := current.Load().SalesLimit("SHOE"); limit != step.limit || w.Limits().Kept != step.kept {
+			t.Errorf("step %d: got the limit %d and %+v, want %+v", i, limit, w.Limits(), step)
 		}
 	}
 }

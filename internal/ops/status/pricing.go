@@ -30,6 +30,7 @@ type Pricing struct {
 	Mismatch  string        `json:"mismatch,omitempty"`      // set if another node has an endpoint that this node lacks
 
 	LimitNotes []string `json:"limit_notes,omitempty"` // why a sales limit may not apply
+	KeptLimits string   `json:"kept_limits,omitempty"` // names the products whose limits are from an earlier products file
 	NotSold    string   `json:"not_sold,omitempty"`    // counts the products in the file that cannot be bought, by reason
 }
 
@@ -81,6 +82,10 @@ func (all *findings) pricing(doc *Document) {
 	}
 	if p.NotSold != "" { // OK, because most shops have such products
 		all.add(OK, "products", "products that cannot be bought: %s; cartd products check gives examples", p.NotSold)
+	}
+	if p.KeptLimits != "" {
+		all.add(AtRisk, "limits", "the products file has lost the column sales_limit, so a restart would lift the limits of %s; "+
+			"restore the column; an empty cell lifts a limit", p.KeptLimits)
 	}
 	for _, note := range p.LimitNotes { // OK, because it may be intended
 		all.add(OK, "limits", "%s", note)

@@ -24,6 +24,7 @@ func TestJudgePricing(t *testing.T) {
 		"idle since":  {func(d *Document) { failing(d, time.Hour, 2*time.Minute) }, OK, ""},
 		"sample shop": {func(d *Document) { failing(d, time.Hour, 0).Sample = true }, OK, "quote request failed"},
 		"mismatch":    {func(d *Document) { d.Pricing = &Pricing{Mismatch: "why"} }, OK, "checkouts do not open: why"},
+		"kept limits": {func(d *Document) { d.Pricing = &Pricing{KeptLimits: "SHOE"} }, AtRisk, "the products file has lost the column"},
 		"overdue":     {func(d *Document) { d.Checkout = &Checkout{Payments: Payments{Overdue: 2}} }, OK, "attempts still pending after their checkout expired: 2"},
 	} {
 		doc := healthy()
