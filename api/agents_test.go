@@ -160,8 +160,9 @@ func TestMCPMessages(t *testing.T) {
 		{`"id":1,"method":"server/discover"`, 400, `"code":-32602`},
 		{`"id":1,"method":"tools/call","params":{"name":"get_cart","arguments":{"id":"x"}}`, 400, `"code":-32001`},
 		{`"id":`, 400, `"code":-32700`},
+		{`"id":null,"method":"prompts/list"`, 200, `"code":-32601`},
 	} {
-		m.raw("POST", ucpBase+"/mcp", `{"jsonrpc":"2.0",`+c.message+`}`).want(c.status).wantContains(c.want).wantOmits("$ref")
+		m.raw("POST", ucpBase+"/mcp", `{"jsonrpc":"2.0",`+c.message+`}`).want(c.status).wantContains(c.want).wantOmits("$ref", `"id":null`)
 	}
 	m.raw("GET", ucpBase+"/mcp", "").want(http.StatusMethodNotAllowed)
 	m.tool("create_cart", `"cart":`+linesBody("mug=2"), "").want(http.StatusOK).wantContains(`"quantity":2`, `\"quantity\":2`)

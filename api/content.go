@@ -92,7 +92,7 @@ func (a *bufferedBody) isPlaceholder() bool {
 	}
 
 	switch string(bytes.TrimSpace(a.content())) {
-	case "", "{}", "null", `""`:
+	case "", "{}", "[]", "null", `""`: // PHP encodes an empty map as []
 		return true
 	}
 	return false

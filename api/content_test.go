@@ -16,7 +16,7 @@ const (
 )
 
 // placeholderBodies are what HTTP libraries and generated clients send if they are given no body.
-var placeholderBodies = []string{"", " \r\n", "{}", "null", `""`, "{}\n", "\ufeffnull"}
+var placeholderBodies = []string{"", " \r\n", "{}", "[]", "null", `""`, "{}\n", "\ufeffnull"}
 
 // placeholderHeaders are the ways in which they label such a body.
 var placeholderHeaders = [][]string{
@@ -65,6 +65,13 @@ func TestPlaceholderBodyOfOpeningOrQuoteCountsAsNone(t *testing.T) {
 				node.do("POST", c.path+"/quote", body, headers...).want(200).wantContains(quoted)
 			}
 		}
+	}
+}
+
+func TestPlaceholderBodyOfCompletionCountsAsNone(t *testing.T) {
+	m, _ := openPricedShop(t)
+	for _, body := range placeholderBodies {
+		m.complete(m.guestScene(), body).want(200)
 	}
 }
 

@@ -145,7 +145,7 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "POST", pattern: completeRoute, handle: withParam("checkout_id", (*Server).completeCheckout),
-		audience: storefront, waitsFor: theLedger | theShop, body: jsonBody, since: wire.Base,
+		audience: storefront, waitsFor: theLedger | theShop, body: optionalBody, since: wire.Base,
 	},
 	{
 		method: "POST", pattern: cancelRoute, handle: withParam("checkout_id", (*Server).cancelCheckout),
@@ -153,7 +153,7 @@ var endpoints = []endpoint{
 	},
 	{
 		method: "POST", pattern: payRoute, handle: (*Server).payCheckout,
-		audience: cartHolders, waitsFor: theLedger | thePayments, body: jsonBody, stores: onlyAttempt, since: wire.Base,
+		audience: cartHolders, waitsFor: theLedger | thePayments, body: optionalBody, stores: onlyAttempt, since: wire.Base,
 	},
 	{
 		method: "POST", pattern: settleRoute, handle: (*Server).settleCheckout,

@@ -305,7 +305,7 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		}
 		valid = true
 	}
-	if c.path == openRoute || c.path == quoteRoute {
+	if slices.Contains([]string{openRoute, quoteRoute, payRoute, completeRoute}, c.path) {
 		valid = valid || c.parameter == nil && string(c.body) == "null" // it counts as no body
 	}
 	var right bool

@@ -162,8 +162,13 @@ func errorOf(code int, f *Failure) *rpcError {
 	return &rpcError{Code: code, Data: f, Message: f.Content}
 }
 
+// response omits an unknown id. JSON-RPC asks for null, which MCP's schema does not allow.
 func (e *rpcError) response(id json.RawMessage) []byte {
-	return encode(object{"jsonrpc": "2.0", "id": id, "error": e})
+	message := object{"jsonrpc": "2.0", "error": e}
+	if id != nil && string(id) != "null" {
+		message["id"] = id
+	}
+	return encode(message)
 }
 
 func rpcResult(id json.RawMessage, result object) []byte {
