@@ -40,7 +40,7 @@ func (s sender) doer() HttpRequestDoer {
 	given, ok := s.http.(*http.Client)
 	switch {
 	case s.http == nil:
-		given = http.DefaultClient
+		given = defaultClient()
 	case !ok:
 		return s.http
 	}

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -42,11 +44,13 @@ func (s sender) send(r *http.Request) (*http.Response, []byte, error) {
 	var previous error    // error of the previous attempt
 	maybeApplied := false // whether an earlier attempt may have taken effect
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		response, body, err := s.exchange(s.route.address(r))
+		attempt, wasResent := noticeResends(s.route.address(r))
+		response, body, err := s.exchange(attempt)
 		if err == nil {
 			return response, body, checkSelection(r, body)
 		}
 
+		maybeApplied = maybeApplied || wasResent(response)
 		problem := ProblemTypeOf(err)
 		hasUntriedNode := blamesNode(r, response) && s.route.moveOn()
 		delay, hasRetryAfter := retryAfter(response)
@@ -83,6 +87,29 @@ func (s sender) send(r *http.Request) (*http.Response, []byte, error) {
 		previous = err
 		maybeApplied = maybeApplied || problem == "" || problem == ProblemNotDurable
 	}
+}
+
+// noticeResends returns r with a trace, and a function that reports whether net/http has sent it more than once. It does so by
+// itself if a reused connection breaks. Only the result of an erasure depends on that, so no other request is traced.
+func noticeResends(r *http.Request) (_ *http.Request, wasResent func(*http.Response) bool) {
+	if !erases(r) {
+		return r, func(*http.Response) bool { return false }
+	}
+
+	var sent atomic.Int64
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { sent.Add(1) }}
+	return r.WithContext(httptrace.WithClientTrace(r.Context(), trace)), func(response *http.Response) bool {
+		return sent.Load() > 1+redirectsBefore(response)
+	}
+}
+
+// redirectsBefore returns how many redirects have led to a response, which may be nil.
+func redirectsBefore(response *http.Response) (n int64) {
+	for response != nil && response.Request != nil && response.Request.Response != nil {
+		response = response.Request.Response
+		n++
+	}
+	return n
 }
 
 // blamesNode reports whether a failed attempt at r may succeed on another node. response is nil if no response arrived.

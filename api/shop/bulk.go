@@ -178,11 +178,3 @@ func (b *bulkAdd) bisect(ctx context.Context, batch []int, p *client.Problem) er
 	}
 	return b.send(ctx, batch[half:])
 }
-
-// asSentence formats the detail of a field error as a sentence, like the detail of a problem.
-func asSentence(detail string) string {
-	if detail == "" {
-		return ""
-	}
-	return strings.ToUpper(detail[:1]) + strings.TrimSuffix(detail[1:], ".") + "."
-}

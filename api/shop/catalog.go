@@ -29,6 +29,7 @@ type CatalogResponse struct {
 
 // A Product is an item that is for sale. Only SKU and UnitPrice are required.
 type Product struct {
+	// SKU is the shop's own spelling. If a loose match copied the request's instead, each spelling could sell a whole SalesLimit.
 	SKU string `json:"sku"`
 	// Options selects the lines that the product matches. Nil matches all lines of the SKU, and an empty map only the
 	// line without options. An exact match wins.

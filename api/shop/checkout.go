@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"unicode"
+	"unicode/utf8"
 
 	"cartd/api/client"
 )
@@ -50,12 +52,44 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 		return nil, conflict
 	}
 	if err != nil {
+		explainToShopper(err)
 		return nil, err
 	}
 	if isCurrent {
 		s.rememberCheckout(own, checkout)
 	}
 	return checkout, nil
+}
+
+// explainToShopper gives a rejected opening the detail of its quote's first error, if it has one. cartd's own detail refers
+// developers to the quote, and the cart's page does not show the errors that only an opening reports.
+func explainToShopper(err error) {
+	p := Rejection(err)
+	if p == nil || p.Quote == nil || len(p.NotForSale) > 0 { // that detail names the products
+		return
+	}
+
+	for _, m := range p.Quote.Messages {
+		if m.Severity == "error" && m.Code != "price_missing" && m.Detail != "" {
+			p.Detail = asSentence(m.Detail)
+			return
+		}
+	}
+}
+
+// asSentence capitalizes text, and ends it with a period unless it has its own punctuation.
+func asSentence(text string) string {
+	if text == "" {
+		return ""
+	}
+
+	first, size := utf8.DecodeRuneInString(text)
+	last, _ := utf8.DecodeLastRuneInString(text)
+	text = string(unicode.ToUpper(first)) + text[size:]
+	if unicode.Is(unicode.Sentence_Terminal, last) {
+		return text
+	}
+	return text + "."
 }
 
 // Checkout returns one of the shopper's checkouts. For another shopper's checkout, the error is [client.ProblemCheckoutNotFound]. A

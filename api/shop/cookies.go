@@ -48,7 +48,8 @@ type guest struct {
 	Bought bool `json:"bought,omitempty"`
 }
 
-func (g guest) hasCheckouts() bool { return len(g.Whole) > 0 || len(g.Undecided) > 0 }
+// hasCheckouts reports whether the shopper may need the cart to pay for a checkout, or to read an order.
+func (g guest) hasCheckouts() bool { return len(g.Whole) > 0 || len(g.Undecided) > 0 || g.Sold }
 
 // cookies reads and writes the cookies that connect a browser to its carts. They are not signed, because cartd checks each token.
 //
@@ -92,7 +93,7 @@ func (c cookies) parseName(name string) []string {
 }
 
 // all returns the storefront's cookies of every currency, as the browser will have them after the response. Browsers send older
-// cookies first, so all requests agree on the order.
+// cookies first, but Chromium counts a cookie as new when its value changes.
 func (c cookies) all() []*http.Cookie {
 	all := c.request.Cookies()
 	for _, line := range c.response["Set-Cookie"] {
@@ -157,8 +158,22 @@ func (c cookies) guests() []guest {
 }
 
 // activeGuests returns the carts of this currency that are in use. All but the first were created concurrently with it.
+//
+// Only checkouts change a cookie after its first response, and with that its place in Chromium. So carts with checkouts come first,
+// in an order of their own, and all requests agree on the first cart.
 func (c cookies) activeGuests() []guest {
 	active := slices.DeleteFunc(c.guests(), func(g guest) bool { return g.Bought || g.currency != c.currency })
+	slices.SortStableFunc(active, func(a, b guest) int {
+		switch {
+		case a.hasCheckouts() && b.hasCheckouts():
+			return strings.Compare(a.id, b.id)
+		case a.hasCheckouts():
+			return -1
+		case b.hasCheckouts():
+			return 1
+		}
+		return 0
+	})
 	return active[:min(len(active), maxGuests)]
 }
 

@@ -112,8 +112,12 @@ func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, err
 }
 
 // absorb moves the contents of a duplicate cart into own, which is the cart of first, and erases the duplicate. It uses idempotency
-// keys, so it is safe to repeat and to run concurrently.
+// keys, so it is safe to repeat and to run concurrently. It leaves a duplicate that has checkouts.
 func (s *Shopper) absorb(ctx context.Context, first guest, own *ownCart, duplicate guest) error {
+	if duplicate.hasCheckouts() {
+		return nil
+	}
+
 	from, err := s.readGuest(ctx, duplicate)
 	if s.awaitsMerge(err) {
 		return nil

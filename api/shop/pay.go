@@ -71,6 +71,8 @@ func awaitsCreation(result *client.PaymentResult) bool {
 //   - processing: a page that reloads in a few seconds.
 //   - unpaid or closed: the result's message, if any, and a link to the cart. But if the checkout has SoldBy, the cart was bought in an
 //     order that this shopper may not see. Say so, and do not ask for another payment.
+//
+// A POST from the provider's site has none of the storefront's cookies. Redirect it with 303, and call Settle for the GET.
 func (s *Shopper) Settle(ctx context.Context, checkoutID string) (*client.PaymentResult, error) {
 	result, err := asOwner(s, checkoutID, func(api *client.BackEnd) (*client.PaymentResult, error) { return api.SettleCheckout(ctx, checkoutID) })
 	if err != nil {

@@ -3,7 +3,9 @@ package shop_test
 import (
 	"cmp"
 	"context"
+	"io"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -400,6 +402,71 @@ func TestLateResponseKeepsTheFirstCart(t *testing.T) {
 			t.Error("the browser changed to the cart of the late response")
 		}
 	})
+}
+
+// Chromium moves a cookie to the end when its value changes, as it does when a checkout opens.
+func TestLateResponseKeepsTheCartWithACheckout(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		b := s.browser()
+		late := check(b.send("", adding(tea)))
+		b.do(adding(mug))
+		opened := b.open(b.page())
+
+		inUse := b.jar.Cookies(shopURL)
+		b.jar = check(cookiejar.New(nil))
+		b.jar.SetCookies(shopURL, slices.Concat(late, inUse))
+		if b.wantLines("MUG=1 TEA=1").ID != opened.CartID {
+			t.Error("the browser changed to the cart of the late response")
+		}
+		b.do(readingCheckout(opened.ID))
+	})
+}
+
+func TestNoCartWithACheckoutIsAbsorbed(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		first, second := s.guest(mug), s.guest(tea)
+		ids := []string{first.open(first.page()).ID, second.open(second.page()).ID}
+		cookies := slices.Concat(first.jar.Cookies(shopURL), second.jar.Cookies(shopURL))
+
+		var shown []string
+		for range 2 {
+			b := s.browser()
+			b.jar.SetCookies(shopURL, cookies)
+			shown = append(shown, b.cart().ID)
+			for _, id := range ids {
+				b.do(readingCheckout(id))
+			}
+			slices.Reverse(cookies)
+		}
+		if shown[0] != shown[1] {
+			t.Error("the order of the cookies decides which cart is shown")
+		}
+	})
+}
+
+func TestRejectedOpeningSpeaksToTheShopper(t *testing.T) {
+	for message, want := range map[string]string{
+		"no shipping option is chosen; choose one": "No shipping option is chosen; choose one.",
+		"évitez ce pays !":                         "Évitez ce pays !",
+	} {
+		withSite(t, func(t *testing.T, s *site) {
+			b := s.guest(mug)
+			page := b.page()
+			s.intercept = func(r *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+				if !strings.HasSuffix(r.URL.Path, "/checkout") {
+					return send()
+				}
+				body := `{"type":"/problems/checkout-conflict","status":409,"detail":"See the quote's messages.","quote":{"messages":[
+					{"code":"low_stock","severity":"warning","detail":"few are left"},
+					{"code":"shipping_option_missing","severity":"error","detail":"` + message + `"}]}}`
+				return &http.Response{StatusCode: http.StatusConflict, Body: io.NopCloser(strings.NewReader(body))}, nil
+			}
+
+			if p := shop.Rejection(b.post(page, opening)); p == nil || p.Detail != want {
+				t.Errorf("got %v, want the detail %q", p, want)
+			}
+		})
+	}
 }
 
 func TestCombiningSurvivesAnInterruptionAndALogin(t *testing.T) {

@@ -61,6 +61,12 @@ func run() error {
 	mux.Handle("POST /logout", s.handle(s.logOut))
 	mux.HandleFunc("/bank/{reference}", bank.page)
 
+	// Some providers send the shopper back with a POST from their own site, which has no cookies. The GET after a redirect has them.
+	store.CrossOrigin.AddInsecureBypassPattern("POST /orders/{id}")
+	mux.HandleFunc("POST /orders/{id}", func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, r.URL.EscapedPath(), http.StatusSeeOther)
+	})
+
 	// cartd calls these.
 	mux.Handle("/cartd/quote", endpoints.Quote(quote))
 	mux.Handle("/cartd/payment", endpoints.Payment(bank.act))

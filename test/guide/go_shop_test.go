@@ -3,6 +3,7 @@
 package guide
 
 import (
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -47,6 +48,8 @@ func TestGoShop(t *testing.T) {
 	v.wantText("You paid 18.10 EUR")
 	awaitOrderFiles(t, p.dir, 1)
 
+	wantRedirectOfProvidersPost(t, p.url+v.at.Path)
+
 	stranger := newVisitor(t, p.url)
 	stranger.open(v.at.Path)
 	stranger.wantText("There is no such checkout.")
@@ -70,6 +73,22 @@ func TestGoShop(t *testing.T) {
 
 	p.followThrough("cartd check")
 	p.wantAllFollowed()
+}
+
+// wantRedirectOfProvidersPost checks that a POST from another site leads to a GET of the same page, which has the shopper's cookies.
+func wantRedirectOfProvidersPost(t *testing.T, page string) {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, page, strings.NewReader("result=paid"))
+	harness.NoError(t, err)
+	r.Header.Set("Sec-Fetch-Site", "cross-site")
+	r.Close = true
+
+	response, err := http.DefaultTransport.RoundTrip(r)
+	harness.NoError(t, err)
+	defer response.Body.Close()
+	if to := response.Header.Get("Location"); response.StatusCode != http.StatusSeeOther || to != r.URL.Path {
+		t.Errorf("got %s with the location %q, want a redirect to %s", response.Status, to, r.URL.Path)
+	}
 }
 
 // awaitOrderFiles waits until the shop in dir has exactly n orders, and returns their files.
