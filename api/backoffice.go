@@ -20,10 +20,7 @@ func (s *Server) officeDeadline(r *http.Request) (context.Context, context.Cance
 // listCarts returns a page of carts.
 func (s *Server) listCarts(w http.ResponseWriter, r *http.Request) {
 	search, err := searchOf(r)
-	var unsearched []string
-	if search.Email != "" {
-		unsearched = s.service.RegionsBehind()
-	}
+	unsearched := s.service.RegionsBehind()
 	var page cart.Page
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)

@@ -150,6 +150,7 @@ func TestDeleteReachesTheLedger(t *testing.T) {
 		*c = m.withCheckout(*c)
 		m.do("DELETE", c.path, "", c.credentials...).want(204)
 	}
+	m.advance(checkout.DefaultTTL) // the erasure would wait for the open checkouts
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	m.options.Checkouts.Run(stopped) // Run flushes queued erasures to the ledger before it returns

@@ -139,11 +139,14 @@ func appendMerged(b []byte, v *rules.View, guest rules.ID, lines []rules.MergedL
 
 // mergeCustomer merges the carts of one customer into those of the customer in r's path.
 func (s *Server) mergeCustomer(w http.ResponseWriter, r *http.Request) {
+	unsearched := s.service.RegionsBehind()
 	merged, err := s.performCustomerMerge(w, r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
+
+	reportUnsearched(w, unsearched)
 	b := appendList([]byte(`{"carts":`), merged, func(b []byte, m cart.CustomerMerge) []byte {
 		var v rules.View
 		v.Read(m.Cart, m.State, s.service.Limits())

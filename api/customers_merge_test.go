@@ -228,6 +228,7 @@ func TestAcknowledgedWorkSurvivesACrash(t *testing.T) {
 	m = m.afterPurge(t)
 	paying := m.paying(m.guestAt("paying@shop.example", "High Road"))
 	unpaid := m.priced(m.guestAt("unpaid@shop.example", "Low Road"))
+	m.send(unpaid.request("POST "+cancelRoute, m.storefront...)).want(200)
 
 	m.restart(downLedger{m.ledger.(*sqlledger.Ledger)}, dataDir)
 	m.wantLink("old", "")

@@ -87,21 +87,89 @@ func TestErasureOfTheLineOptionsOfAnOrder(t *testing.T) {
 	}
 }
 
-func TestErasureOfAnOpenCheckoutKeepsItsOptions(t *testing.T) {
+// engraved returns a cart of the guest zoe with an engraved mug.
+func (m *fullShop) engraved() scene {
+	c := m.atOwnPrice("A", "EUR")
+	m.do("POST", c.path+lineItemsPath, `{"sku":"MUG","options":{"engraving":"For Zed"},"unit_price":`+eur(900)+`}`, m.storefront...).want(200)
+	m.do("PATCH", c.path, `{"email":"zoe@shop.example"}`, c.credentials...).want(200)
+	return c
+}
+
+// openAgain changes the street of a cart, and returns the path of a new checkout.
+func (m *fullShop) openAgain(c scene, street string) string {
+	m.t.Helper()
+	changed := m.do("PATCH", c.path, `{"shipping_address":{"line1":"`+street+`","country":"GB"}}`, c.credentials...).want(200)
+	headers := slices.Concat(c.credentials, []string{"Cart-Context", changed.header.Get("Cart-Context")})
+	return m.do("POST", c.path+"/checkout", "", headers...).want(201).header.Get("Location")
+}
+
+func TestErasureCancelsAnUnpaidCheckout(t *testing.T) {
+	for name, meanwhile := range map[string]func(m *fullShop, c scene, unpaid string){
+		"open":    func(*fullShop, scene, string) {},
+		"expired": func(m *fullShop, _ scene, _ string) { m.advance(checkout.DefaultTTL + time.Minute) },
+		"after a failed attempt": func(m *fullShop, _ scene, unpaid string) {
+			m.do("POST", unpaid+"/payments", "", m.storefront...).want(201)
+			m.do("POST", unpaid+"/payments/1/fail", "", m.storefront...).want(200)
+		},
+		"another was sold": func(m *fullShop, c scene, _ string) {
+			m.do("POST", m.openAgain(c, "Low Road")+"/complete", "", m.storefront...).want(200)
+		},
+	} {
+		for _, subject := range []string{"guest", "checkout"} {
+			for _, query := range []string{"", "erase_options=true", "erase_options=false"} {
+				t.Run(name+"/"+subject+"/"+query, func(t *testing.T) {
+					m := openFullShop(t)
+					c := m.engraved()
+					unpaid := m.openAgain(c, "High Road")
+					meanwhile(m, c, unpaid)
+
+					var erasure response
+					if subject == "guest" {
+						erasure = m.do("DELETE", zoe+"&"+query, "", m.admin...).want(204)
+					} else {
+						erasure = m.do("POST", unpaid+"/erase?"+query, "", m.admin...).want(200)
+					}
+					if kept := erasure.header.Get("Cart-Options-Kept"); kept != "" {
+						t.Errorf("the erasure reports that %s keep their options", kept)
+					}
+
+					left := m.do("GET", unpaid, "", m.admin...).wantContains(`"state":"cancelled"`).wantNo("zoe@")
+					if query == "erase_options=false" {
+						left.wantContains("For Zed")
+					} else {
+						left.wantNo("For Zed")
+					}
+					m.do("POST", unpaid+"/complete", "", m.storefront...).want(409)
+				})
+			}
+		}
+	}
+}
+
+func TestErasureLeavesAPendingPaymentItsOptions(t *testing.T) {
 	m := openFullShop(t)
-	c := m.guestAt("zoe@shop.example", "High Road")
-	seen := m.do("POST", c.path+lineItemsPath, `{"sku":"MUG","options":{"engraving":"For Zed"}}`, c.credentials...).header.Get("Cart-Context")
-	headers := slices.Concat(c.credentials, []string{"Cart-Context", seen})
-	open := m.do("POST", c.path+"/checkout", "", headers...).want(201).header.Get("Location")
+	paying := m.openAgain(m.engraved(), "High Road")
+	m.do("POST", paying+"/payments", "", m.storefront...).want(201)
 
-	m.do("POST", open+"/erase?erase_options=true", "", m.admin...).want(422)
-	m.do("GET", open, "", m.admin...).wantContains("zoe@", "For Zed")
+	m.do("POST", paying+"/erase?erase_options=true", "", m.admin...).want(422)
+	m.do("GET", paying, "", m.admin...).wantContains("zoe@", "For Zed")
+	m.do("POST", paying+"/erase", "", m.admin...).want(200).wantNo("zoe@").wantContains("For Zed", `"state":"open"`).wantOptions(0, paying)
 
-	m.do("POST", open+"/erase", "", m.admin...).want(200).wantNo("zoe@").wantContains("For Zed").wantOptions(0, open)
+	m.do("POST", paying+"/payments/1/fail", "", m.storefront...).want(200)
+	m.do("POST", paying+"/erase", "", m.admin...).want(200).wantNo("For Zed").wantOptions(1)
+	m.do("POST", paying+"/erase", "", m.admin...).want(200).wantOptions(0)
+}
 
-	m.advance(checkout.DefaultTTL + checkout.LatePayment + time.Hour)
-	m.do("POST", open+"/erase", "", m.admin...).want(200).wantNo("For Zed").wantOptions(1)
-	m.do("POST", open+"/erase", "", m.admin...).want(200).wantOptions(0)
+// A back end may delete the cart as soon as it has created its own order.
+func TestDeletedCartCanStillBePaid(t *testing.T) {
+	m := openFullShop(t)
+	c := m.engraved()
+	open := m.openAgain(c, "High Road")
+	m.do("DELETE", c.path, "", m.storefront...).want(204)
+	m.flushQueues()
+
+	m.do("POST", open+"/payments", "", m.storefront...).want(201)
+	m.do("POST", open+"/complete", "", m.storefront...).want(200).wantContains("High Road", "For Zed")
 }
 
 // damagedLedger lists checkouts that cannot be decoded.

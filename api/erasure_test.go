@@ -115,7 +115,7 @@ func TestFindAndEraseACheckout(t *testing.T) {
 	wantFound(0)
 	m.do("GET", sales[1], "", m.admin...).wantContains("other@shop.example")
 
-	open := checkoutsRoute + "/" + m.guestScene().checkout
+	open := checkoutsRoute + "/" + m.paying(m.cartScene()).checkout
 	m.do("POST", open+"/erase?erase_options=true", "", m.admin...).want(422)
 	m.do("POST", open+"/erase?options=true", "", m.admin...).want(400)
 	m.do("POST", checkoutsRoute+"/"+rules.NewID().String()+"/erase", "", m.admin...).wantProblem(404, "checkout-not-found", "")
@@ -135,13 +135,13 @@ func TestErasureNamesCheckoutsThatKeepOptions(t *testing.T) {
 	const customer = "/v1/customers/ada"
 	const priced = `{"sku":"MUG","options":{"engraving":"For Zed"},"unit_price":{"amount":1400,"currency":"EUR"}}`
 	for name, test := range map[string]struct {
-		erasure      string
-		pays, isKept bool
+		erasure string
+		pays    bool
 	}{
-		"guest":                  {erasure: zoe, isKept: true},
-		"guest who is paying":    {erasure: zoe, pays: true, isKept: true},
+		"guest":                  {erasure: zoe},
+		"guest who is paying":    {erasure: zoe, pays: true},
 		"customer":               {erasure: customer}, // the checkout is deleted
-		"customer who is paying": {erasure: customer, pays: true, isKept: true},
+		"customer who is paying": {erasure: customer, pays: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := openFullShop(t)
@@ -159,7 +159,7 @@ func TestErasureNamesCheckoutsThatKeepOptions(t *testing.T) {
 			}
 
 			want := ""
-			if test.isKept {
+			if test.pays {
 				want = path.Base(open)
 			}
 			erased := m.do("DELETE", test.erasure, "", m.admin...).want(204)
@@ -168,10 +168,6 @@ func TestErasureNamesCheckoutsThatKeepOptions(t *testing.T) {
 			}
 			if test.pays {
 				m.do("POST", open+"/complete", "", m.storefront...).want(200).wantContains("For Zed")
-			} else if test.isKept {
-				m.do("POST", open+"/cancel", "", m.storefront...).want(200).wantContains("For Zed")
-			}
-			if test.isKept {
 				m.do("POST", open+"/erase", "", m.admin...).want(200)
 			}
 			m.do("GET", checkoutsRoute, "", m.admin...).want(200).wantNo("For Zed")

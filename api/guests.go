@@ -117,5 +117,28 @@ func (s *Server) eraseGuest(w http.ResponseWriter, r *http.Request) {
 	}
 	reportErasure(w, !data.Empty(), result)
 	reportUnsearched(w, unsearched)
+	if len(unsearched) > 0 {
+		s.fail(w, r, incompleteErasure(w.Header()))
+		return
+	}
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// incompleteErasure returns the problem for an erasure that has missed a region, given the headers that report it. It is no 503,
+// because clients would retry that, and a second erasure no longer finds the checkouts that keep their options. The detail
+// repeats the headers for clients that show only the detail.
+func incompleteErasure(report http.Header) *problem {
+	done := "the data in the other regions was erased"
+	if report.Get(erasureHeader) == string(checkout.NothingFound) {
+		done = "nothing was found in the other regions"
+	}
+	detail := "these regions were not searched, so repeat the erasure once they are back: " + report.Get(unsearchedHeader) + "; " + done
+
+	if kept := report.Get(keptHeader); kept != "" {
+		detail += "; these checkouts keep their line options, so erase each once its payment has ended or its order is delivered: " + kept
+	}
+	if report.Get(uncertainHeader) != "" {
+		detail += "; the header " + uncertainHeader + " lists records that were left, because they may be another person's"
+	}
+	return &problem{kind: erasureIncomplete, detail: detail}
 }

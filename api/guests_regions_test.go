@@ -1,25 +1,28 @@
 package api
 
 import (
-	"context"
+	"path"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"cartd/cart"
-	"cartd/gossip/replication"
 )
 
 // behindRegions is the replicator of a node without peers, which lacks the carts of some regions.
 type behindRegions struct {
-	*replication.Core
+	cart.NoPeers
 	names []string
 }
 
 func (b behindRegions) RegionsBehind() []string { return b.names }
 
-func TestGuestRequestsNameUnsearchedRegions(t *testing.T) {
+// behind configures a node that lacks the carts of the regions.
+func behind(regions ...string) func(*Options, *cart.Options) {
+	return func(_ *Options, o *cart.Options) { o.Replicator = behindRegions{names: regions} }
+}
+
+func TestRequestsNameUnsearchedRegions(t *testing.T) {
 	longest := strings.Repeat("r", 64)
 	for name, test := range map[string]struct{ regions, want []string }{
 		"none":      {nil, nil},
@@ -28,21 +31,44 @@ func TestGuestRequestsNameUnsearchedRegions(t *testing.T) {
 		"too many":  {slices.Repeat([]string{longest}, 63), []string{strings.Repeat(longest+", ", 6) + "..."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			core := replication.NewCore(replication.CoreOptions{
-				Replicas: 3, Now: time.Now, Spawn: func(uint64, func(context.Context)) {},
-			})
-			s := open(t, dev, shareStore, func(_ *Options, o *cart.Options) {
-				o.Replicator = behindRegions{core, test.regions}
-			})
-			list := s.do("GET", cartsRoute+"?email=zoe@shop.example", "").want(200)
-			export := s.do("GET", zoe, "").want(200)
-			erasure := s.do("DELETE", zoe, "").want(204)
+			m := openFullShop(t, shareStore, behind(test.regions...))
+			erasure := m.do("DELETE", zoe, "", m.admin...)
 			erasure.wantErasure("nothing-found")
-			for _, a := range []response{list, export, erasure} {
+			if test.regions == nil {
+				erasure.want(204)
+			} else {
+				erasure.want(409).wantContains("erasure-incomplete", "nothing was found")
+			}
+
+			for _, a := range []response{
+				erasure,
+				m.do("GET", cartsRoute+"?email=zoe@shop.example", "", m.admin...).want(200),
+				m.do("GET", cartsRoute, "", m.admin...).want(200),
+				m.do("GET", zoe, "", m.admin...).want(200),
+				m.link("old", "new").want(200),
+			} {
 				if got := a.header.Values("Cart-Unsearched-Regions"); !slices.Equal(got, test.want) {
 					t.Errorf("got %q with the status %d, want %q", got, a.status, test.want)
 				}
 			}
 		})
 	}
+}
+
+func TestIncompleteErasureErasesWhatItFinds(t *testing.T) {
+	m := openFullShop(t, shareStore, behind("asia"))
+	c := m.engraved()
+	paying := m.openAgain(c, "High Road")
+	m.do("POST", paying+"/payments", "", m.storefront...).want(201)
+
+	erasure := m.do("DELETE", zoe, "", m.admin...).want(409)
+	erasure.wantContains("erasure-incomplete", "asia", "was erased", path.Base(paying))
+	erasure.wantErasure("erased")
+	erasure.wantOptions(0, paying)
+	if got := erasure.header.Get("Retry-After"); got != "" {
+		t.Errorf("got Retry-After: %s, which makes clients repeat the request at once", got)
+	}
+
+	m.do("GET", c.path, "", c.credentials...).want(404)
+	m.do("GET", paying, "", m.admin...).want(200).wantNo("zoe@")
 }

@@ -47,6 +47,7 @@ var (
 	forbidden            = problemKind{"forbidden", http.StatusForbidden, "Insufficient API key scope"}
 	notFound             = problemKind{"not-found", http.StatusNotFound, "Path not found"}
 	methodNotAllowed     = problemKind{"method-not-allowed", http.StatusMethodNotAllowed, "Method not allowed"}
+	erasureIncomplete    = problemKind{"erasure-incomplete", http.StatusConflict, "Erasure incomplete"}
 	preconditionRequired = problemKind{"precondition-required", http.StatusPreconditionRequired, "Cart-Context required"}
 	rateLimited          = problemKind{"rate-limited", http.StatusTooManyRequests, "Too many requests"}
 	overloaded           = problemKind{"overloaded", http.StatusServiceUnavailable, "Node overloaded"}

@@ -175,7 +175,7 @@ func TestUrgentWritesTakeTheRoundsAlong(t *testing.T) {
 		peers.Go(func() { db.receive(t, s, rate, 2*time.Second) })
 		var longest time.Duration
 		writes := 0
-		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(urgentEvery) {
+		for end := time.Now().Add(2 * time.Second); time.Now().Before(end); synctest.Sleep(urgentEvery) {
 			longest = max(longest, createInDatabase(t, s))
 			writes++
 		}

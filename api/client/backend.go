@@ -22,7 +22,8 @@ import (
 //
 // A BackEnd stores no cart state. Each cart that it returns has a [Cart.Context]; pass that to [Seen] in the next call.
 type BackEnd struct {
-	// HTTP sends the requests. If nil, http.DefaultClient is used. See [CheckRedirect] for the handling of redirects.
+	// HTTP sends the requests. If nil, http.DefaultClient is used, with a larger pool of connections unless the program has replaced
+	// its transport. See [CheckRedirect] for the handling of redirects.
 	HTTP HttpRequestDoer
 	// Patience is how long a request is retried. If zero, a request is retried until its context's deadline, or for 10
 	// seconds if there is no deadline. Retries always stop when the request's context is done.
@@ -121,6 +122,7 @@ func (b *BackEnd) send(ctx context.Context, c call) (http.Header, []byte, error)
 	}
 	defer response.Body.Close()
 
+	fillReport(r, response.Header)
 	if p, ok := errors.AsType[*Problem](err); ok && p.Cart != nil {
 		setContext(p.Cart, response.Header)
 	}

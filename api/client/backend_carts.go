@@ -75,7 +75,8 @@ func (b *BackEnd) MergeCart(ctx context.Context, body CartMerge, editors ...Requ
 	return fetch[MergedCart](ctx, b, call{http.MethodPost, "/v1/me/cart/merge", nil, body, editors})
 }
 
-// MergeCustomer merges another customer's carts into those of the customer id.
+// MergeCustomer merges another customer's carts into those of the customer id. It misses carts that only an unreachable region has, so
+// pass [ReportTo], and repeat the call while that names a region.
 func (b *BackEnd) MergeCustomer(ctx context.Context, id CustomerID, body CustomerMerge, editors ...RequestEditorFn) (*MergedCartList, error) {
 	return fetch[MergedCartList](ctx, b, call{http.MethodPost, "/v1/customers/{customer_id}/merge", []string{id}, body, editors})
 }

@@ -5,7 +5,8 @@ import (
 	"net/http"
 )
 
-// ListCarts returns a page of carts. A page can be short, so continue until NextCursor is nil.
+// ListCarts returns a page of carts. A page can be short, so continue until NextCursor is nil. To learn of regions whose carts may
+// be missing, pass [ReportTo].
 func (b *BackEnd) ListCarts(ctx context.Context, params *ListCartsParams, editors ...RequestEditorFn) (*CartList, error) {
 	r, err := NewListCartsRequest("/", params)
 	if err != nil {
@@ -48,22 +49,31 @@ func (b *BackEnd) ExportCustomer(ctx context.Context, id CustomerID, editors ...
 	return fetch[CustomerExport](ctx, b, call{http.MethodGet, "/v1/customers/{customer_id}", []string{id}, nil, editors})
 }
 
-// EraseCustomer erases a customer's personal data.
+// EraseCustomer erases a customer's personal data. To learn what remains, pass [ReportTo].
 func (b *BackEnd) EraseCustomer(ctx context.Context, id CustomerID, editors ...RequestEditorFn) error {
 	return perform(ctx, b, call{http.MethodDelete, "/v1/customers/{customer_id}", []string{id}, nil, editors})
 }
 
-// ExportGuest returns the guests' carts and checkouts that have an email address.
+// ExportGuest returns the guests' carts and checkouts that have an email address. To learn of regions whose carts may be missing,
+// pass [ReportTo].
 func (b *BackEnd) ExportGuest(ctx context.Context, email string, editors ...RequestEditorFn) (*GuestExport, error) {
 	return fetch[GuestExport](ctx, b, call{http.MethodGet, "/v1/guests" + query(map[string]any{"email": email}), nil, nil, editors})
 }
 
-// EraseGuest erases the personal data that [BackEnd.ExportGuest] finds.
+// EraseGuest erases the personal data that [BackEnd.ExportGuest] finds. To learn what remains, pass [ReportTo].
+//
+// If a region was not searched, EraseGuest erases the rest, and returns [ProblemErasureIncomplete]. Repeat the call later.
 func (b *BackEnd) EraseGuest(ctx context.Context, email string, editors ...RequestEditorFn) error {
-	return perform(ctx, b, call{http.MethodDelete, "/v1/guests" + query(map[string]any{"email": email}), nil, nil, editors})
+	header, _, err := b.send(ctx, call{http.MethodDelete, "/v1/guests" + query(map[string]any{"email": email}), nil, nil, editors})
+
+	if regions := header.Get(unsearchedHeader); err == nil && regions != "" { // a node of 0.12.0 responds with 204
+		return localProblem(ProblemErasureIncomplete, http.StatusConflict,
+			"These regions were not searched, so repeat the erasure once they are back: "+regions+".")
+	}
+	return err
 }
 
-// EraseCheckout erases a checkout's personal data.
+// EraseCheckout erases a checkout's personal data, and cancels it if it is unpaid.
 func (b *BackEnd) EraseCheckout(ctx context.Context, id CheckoutID, editors ...RequestEditorFn) (*Checkout, error) {
 	return fetch[Checkout](ctx, b, call{http.MethodPost, "/v1/checkouts/{checkout_id}/erase", []string{id}, nil, editors})
 }

@@ -1845,7 +1845,8 @@ type ClientInterface interface {
 	//
 	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
-	// appear again. Empty parameters other than `email` are ignored.
+	// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
+	// list may lack those regions' changes.
 	//
 	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 	//
@@ -1893,12 +1894,11 @@ type ClientInterface interface {
 	// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
 	// too.
 	//
-	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-	// open checkout can still be completed, but can then start no payment attempt.
+	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. No
+	// checkout is canceled.
 	//
-	// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
-	// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
-	// at once, erase the guest or the checkout.
+	// They keep that data while one of them is open or has a pending payment, and until their `checkout.completed` webhooks
+	// were delivered or discarded. To remove the data at once, erase the guest or the checkout.
 	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -1955,7 +1955,7 @@ type ClientInterface interface {
 	//
 	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-	// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+	// body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
 	// unknown fields.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
@@ -2231,7 +2231,8 @@ type ClientInterface interface {
 	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
-	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+	// after it had been merged into another, the data whose owner is uncertain is left unchanged. Unpaid checkouts
+	// are deleted. If cartd has started a pending payment, it asks the shop's endpoint to cancel it.
 	//
 	// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
 	// `Cart-Merged-Into` names. To erase the person, erase that ID too.
@@ -2354,7 +2355,8 @@ func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn
 //
 // Returns a page of carts, least recently updated first. The results come from the region's database, which can
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
-// appear again. Empty parameters other than `email` are ignored.
+// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
+// list may lack those regions' changes.
 //
 // A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 //
@@ -2432,12 +2434,11 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
 // too.
 //
-// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-// open checkout can still be completed, but can then start no payment attempt.
+// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. No
+// checkout is canceled.
 //
-// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
-// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
-// at once, erase the guest or the checkout.
+// They keep that data while one of them is open or has a pending payment, and until their `checkout.completed` webhooks
+// were delivered or discarded. To remove the data at once, erase the guest or the checkout.
 //
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -2534,7 +2535,7 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 //
 // The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 // `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+// body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
 // unknown fields.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
@@ -3000,7 +3001,8 @@ func (c *Client) CompleteCheckout(ctx context.Context, checkoutID CheckoutID, bo
 // Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 // metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
-// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+// after it had been merged into another, the data whose owner is uncertain is left unchanged. Unpaid checkouts
+// are deleted. If cartd has started a pending payment, it asks the shop's endpoint to cancel it.
 //
 // If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
 // `Cart-Merged-Into` names. To erase the person, erase that ID too.
@@ -4462,7 +4464,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
-	// appear again. Empty parameters other than `email` are ignored.
+	// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
+	// list may lack those regions' changes.
 	//
 	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 	//
@@ -4512,12 +4515,11 @@ type ClientWithResponsesInterface interface {
 	// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
 	// too.
 	//
-	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-	// open checkout can still be completed, but can then start no payment attempt.
+	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. No
+	// checkout is canceled.
 	//
-	// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
-	// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
-	// at once, erase the guest or the checkout.
+	// They keep that data while one of them is open or has a pending payment, and until their `checkout.completed` webhooks
+	// were delivered or discarded. To remove the data at once, erase the guest or the checkout.
 	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -4578,7 +4580,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-	// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+	// body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
 	// unknown fields.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
@@ -4876,7 +4878,8 @@ type ClientWithResponsesInterface interface {
 	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 	// disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 	// metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
-	// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+	// after it had been merged into another, the data whose owner is uncertain is left unchanged. Unpaid checkouts
+	// are deleted. If cartd has started a pending payment, it asks the shop's endpoint to cancel it.
 	//
 	// If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
 	// `Cart-Merged-Into` names. To erase the person, erase that ID too.
@@ -5595,7 +5598,8 @@ func (c *ClientWithResponses) GetReadinessWithResponse(ctx context.Context, reqE
 //
 // Returns a page of carts, least recently updated first. The results come from the region's database, which can
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
-// appear again. Empty parameters other than `email` are ignored.
+// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
+// list may lack those regions' changes.
 //
 // A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 //
@@ -5663,12 +5667,11 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
 // too.
 //
-// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-// open checkout can still be completed, but can then start no payment attempt.
+// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. No
+// checkout is canceled.
 //
-// A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
-// completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
-// at once, erase the guest or the checkout.
+// They keep that data while one of them is open or has a pending payment, and until their `checkout.completed` webhooks
+// were delivered or discarded. To remove the data at once, erase the guest or the checkout.
 //
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -5753,7 +5756,7 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 //
 // The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
 // `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-// body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+// body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
 // unknown fields.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
@@ -6165,7 +6168,8 @@ func (c *ClientWithResponses) CompleteCheckoutWithResponse(ctx context.Context, 
 // Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
 // disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
 // metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
-// after it had been merged into another, the data whose owner is uncertain is left unchanged.
+// after it had been merged into another, the data whose owner is uncertain is left unchanged. Unpaid checkouts
+// are deleted. If cartd has started a pending payment, it asks the shop's endpoint to cancel it.
 //
 // If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
 // `Cart-Merged-Into` names. To erase the person, erase that ID too.

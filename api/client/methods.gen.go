@@ -162,7 +162,7 @@ func (r QuoteCartResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
 // total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
 //
 // To quote only some lines, send `line_item_ids`. The response still has the whole cart. It is a 409 if one of the
-// lines is not in the cart. A body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any
+// lines is not in the cart. A body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any
 // other must be JSON without unknown fields.
 //
 // If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
@@ -259,8 +259,11 @@ func (r EraseCheckoutResponse) StatusCode() int { return r.HTTPResponse.StatusCo
 // Permanently removes the customer ID, email, addresses, note and metadata from one checkout. The record of what
 // was sold remains, and the cart does not change. The request is safe to repeat.
 //
-// Its line options are removed too, unless its order may still need them. With `erase_options=true`, a checkout that
-// can still be completed returns 422.
+// An open or expired checkout is canceled, unless it has a pending payment. If cartd has started that payment, it asks
+// the shop's endpoint to cancel it.
+//
+// The line options are removed too, unless the order may still need them. With `erase_options=true`, a checkout with
+// a pending payment returns 422.
 //
 // Requires an API key with the `admin` scope.
 //
@@ -372,8 +375,8 @@ func (r StartPaymentResponse) StatusCode() int { return r.HTTPResponse.StatusCod
 // The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
 // 409 `hold-unavailable`, no attempt starts, and the checkout stays open.
 //
-// The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn or has got
-// a sales limit since the opening. Open a new checkout then.
+// The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn, has sold
+// out in the products file, or has got a sales limit since the opening. Open a new checkout then.
 //
 // A checkout can start 50 attempts. After that, the response is 429 `rate-limited`. Cancel the checkout, and open another.
 //
@@ -564,7 +567,8 @@ func (r MergeCustomerResponse) StatusCode() int { return r.HTTPResponse.StatusCo
 //
 // Merges the carts of `from_customer_id` into this customer's, in every currency and by the rules of a login. Use it
 // to link accounts or to change the login provider. The request is safe to repeat. After an error, some of the carts
-// may be merged.
+// may be merged. If the response has `Cart-Unsearched-Regions`, repeat the request later, because it misses the carts
+// that only those regions have.
 //
 // Checkouts keep their `customer_id`, but exporting or erasing this customer now also covers `from_customer_id`. If
 // that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
@@ -619,8 +623,10 @@ func (r EraseGuestResponse) StatusCode() int { return r.HTTPResponse.StatusCode 
 // checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
 // the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
 //
-// If the response is not 204, retry the request to finish the erasure. If it has `Cart-Unsearched-Regions`, repeat
-// the request later.
+// Unpaid checkouts are canceled, as when a checkout is erased.
+//
+// If the response is not 204, repeat the request to finish the erasure. After a 409, first note its headers, and wait
+// until the regions that it names are back.
 //
 // Requires an API key with the `admin` scope.
 //

@@ -21,6 +21,7 @@ const (
 	ProblemCurrencyMismatch     = "/problems/currency-mismatch"
 	ProblemCustomerErased       = "/problems/customer-erased"
 	ProblemCustomersUnavailable = "/problems/customers-unavailable"
+	ProblemErasureIncomplete    = "/problems/erasure-incomplete"
 	ProblemForbidden            = "/problems/forbidden"
 	ProblemHoldUnavailable      = "/problems/hold-unavailable"
 	ProblemIdempotencyKeyReused = "/problems/idempotency-key-reused"

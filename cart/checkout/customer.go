@@ -105,8 +105,7 @@ func (s *Service) eraseAccounts(
 ) (result privacy.Erasure, err error) {
 	result.Affected, result.Uncertain = p.idsOf(privacy.Own), p.idsOf(privacy.Uncertain)
 
-	// The options go first, because a retry could not find the checkouts once they have lost their customer.
-	result.Options, err = s.EraseOptions(ctx, p.checkoutsOf(privacy.Own), q.Options)
+	result.Options, err = s.PrepareErasure(ctx, p.checkoutsOf(privacy.Own), q.Options)
 	if err != nil {
 		return result, err
 	}

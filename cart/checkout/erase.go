@@ -26,8 +26,8 @@ const (
 // ledger's data is erased through the store's durable queue or its next review, or when a back end repeats the request, even
 // though that request reports the cart as not found.
 //
-// The ledger keeps the data while a checkout of the cart has a pending payment
-// or an undelivered checkout.completed event, or is open after a failed attempt.
+// The ledger keeps the data while a checkout of the cart is open, or has a pending payment or an undelivered
+// checkout.completed event.
 //
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
 //
@@ -132,7 +132,7 @@ func (s *Service) markerOf(c *Checkout) (rules.ID, bool) {
 
 var errNotClosed = &rules.Error{
 	Reason: rules.Invalid, Pointer: "/erase_options",
-	Detail: "the checkout can still be completed, and its order would need the options; nothing was erased, so cancel or complete it first",
+	Detail: "the checkout has a pending payment, and its order would need the options; nothing was erased, so wait until that payment ends",
 }
 
 // ErasedCheckout is the result of erasing one checkout.
@@ -141,12 +141,16 @@ type ErasedCheckout struct {
 	Options privacy.Options
 }
 
-// EraseCheckout removes the personal data of one checkout. [privacy.EraseClosedOptions] requires that the checkout can no
-// longer be completed. It does not check access, and does not change the cart.
+// EraseCheckout removes the personal data of one checkout, and cancels it if it is unpaid. [privacy.EraseClosedOptions] requires
+// that it has no pending payment. It does not check access, and does not change the cart.
 func (s *Service) EraseCheckout(ctx context.Context, id ID, policy privacy.OptionsPolicy) (result ErasedCheckout, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, trusted)
 	if err != nil {
+		return result, err
+	}
+
+	if err := s.cancelUnpaid(ctx, []*Checkout{c}); err != nil {
 		return result, err
 	}
 	if policy == privacy.EraseClosedOptions && !c.closed(s.earliestNow()) {
@@ -217,10 +221,10 @@ func (s *Service) erasePurged(ctx context.Context, id rules.ID) (Erasure, error)
 	return NothingFound, err
 }
 
-// mayBeGuestOrder reports whether c is a guest's checkout that is sold or has had a payment attempt. An erased checkout
-// does not count, because it may have been a customer's.
+// mayBeGuestOrder reports whether c is a guest's checkout that is open or sold, or has had a payment attempt. An erased
+// checkout does not count, because it may have been a customer's.
 func mayBeGuestOrder(c *Checkout) bool {
 	ofGuest := c.Customer == "" && !c.erased
-	mayBePaid := c.State == Completed || c.Attempts.Started > 0
+	mayBePaid := c.State == Open || c.State == Completed || c.Attempts.Started > 0
 	return ofGuest && mayBePaid
 }

@@ -65,9 +65,10 @@ func TestBackEndsDeletionKeepsTheOrderUntilTheShopHasIt(t *testing.T) {
 			r.w.sleep(2 * time.Second)
 			equal(t, "a pending payment keeps the email", r.hasEmail(payingID), true)
 			equal(t, "an undelivered order keeps the email", r.hasEmail(soldID), true)
-			equal(t, "a checkout without a payment keeps the email", r.hasEmail(unpaidID), false)
-			equal(t, "paying for the erased checkout", reason(r.pay(unpaidID)), checkout.Closed)
+			equal(t, "an open checkout keeps the email", r.hasEmail(unpaidID), true)
+			equal(t, "paying for it", reason(r.pay(unpaidID)), "")
 
+			must(r.Cancel(r.ctx, unpaidID, backEnd))
 			must(0, l.Discard(t.Context(), "checkout_completed_"+soldID.String()))
 			r.w.sleep(time.Minute)
 			if purged { // the store's queue has no entry for the cart
@@ -75,6 +76,7 @@ func TestBackEndsDeletionKeepsTheOrderUntilTheShopHasIt(t *testing.T) {
 			}
 			r.w.sleep(time.Minute)
 			equal(t, "the email is kept after the webhook", r.hasEmail(soldID), false)
+			equal(t, "the email is kept after the cancellation", r.hasEmail(unpaidID), false)
 			equal(t, "the payment still keeps the email", r.hasEmail(payingID), true)
 		})
 	}

@@ -10,42 +10,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// EraseOptions removes the line options of those of the checkouts that policy covers. A row that cannot be decoded counts as
-// kept, because it must not prevent the rest of an erasure. It does not check access.
-func (s *Service) EraseOptions(ctx context.Context, refs []Ref, policy privacy.OptionsPolicy) (result privacy.Options, _ error) {
-	if policy == privacy.KeepOptions {
-		return result, nil
-	}
-
-	var damaged []rules.ID
-	for some := range pagesOf(refs) {
-		rows, err := s.loadRows(ctx, some)
-		if err != nil {
-			return result, err
-		}
-
-		var checkouts []*Checkout
-		for _, row := range rows {
-			c, err := checkoutAt(row, s.earliestNow())
-			if err != nil {
-				damaged = append(damaged, rules.ID(row.ID))
-				continue
-			}
-			checkouts = append(checkouts, c)
-		}
-
-		done, err := s.eraseOptions(ctx, checkouts, policy)
-		result.Erased += done.Erased
-		result.Kept = append(result.Kept, done.Kept...)
-		if err != nil {
-			return result, err
-		}
-	}
-	result.Kept = append(result.Kept, damaged...)
-	return result, nil
-}
-
-// eraseOptions is like [Service.EraseOptions] for decoded checkouts, and also changes those.
+// eraseOptions removes the line options of those of the checkouts that policy covers, in the ledger and in the given values.
 func (s *Service) eraseOptions(ctx context.Context, checkouts []*Checkout, policy privacy.OptionsPolicy) (result privacy.Options, _ error) {
 	if policy == privacy.KeepOptions {
 		return result, nil

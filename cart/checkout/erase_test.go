@@ -50,6 +50,7 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	equal(t, "erasing a customer cart", r.erase(ada.cart, backEnd), "")
 	w.sleep(time.Minute)
 	w.route = prompt
+	w.skip(checkout.DefaultTTL) // the erasure waits for the open checkout
 	w.sleep(time.Minute)
 
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
@@ -65,7 +66,7 @@ func TestRepeatedErasureReachesTheLedger(t *testing.T) {
 	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}).onSQLite()
 	r := w.eu
 	h := r.guest(add("A", 1), giveEmail)
-	id := r.open(h)
+	id := must(r.Cancel(r.ctx, r.open(h), backEnd)).ID
 	w.route = only("Erase", trip{request: never})
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
 	r.kill()

@@ -160,8 +160,8 @@ func (l ledger) EraseGuests(ctx context.Context, carts []rules.ID, _ time.Time) 
 
 // isNeeded reports whether the shop still needs the personal data of a guest's checkout.
 func (t *tables) isNeeded(r row, now time.Time) bool {
-	mayPayAgain := r.State == checkout.Open && !r.overdue(now) && r.Attempts.Started > 0
-	needed := r.Pending(now) || mayPayAgain || t.isUndelivered(r.ID)
+	isPayable := r.State == checkout.Open && !r.overdue(now)
+	needed := r.Pending(now) || isPayable || t.isUndelivered(r.ID)
 	return r.Customer == "" && needed
 }
 
@@ -185,6 +185,22 @@ func (t *tables) eraseDeleted(carts []rules.ID, now time.Time) (deferred []rules
 
 func (l ledger) EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
 	return transact(ctx, l, "EraseDeleted", func() ([]rules.ID, error) { return l.eraseDeleted(carts, now), nil })
+}
+
+func (l ledger) CancelUnpaid(ctx context.Context, ids []checkout.ID, now time.Time) ([]checkout.Head, error) {
+	return transact(ctx, l, "CancelUnpaid", func() (heads []checkout.Head, _ error) {
+		for _, id := range ids {
+			r := l.row(id)
+			if r == nil {
+				continue
+			}
+			if r.undecided() && !r.Pending(now) {
+				l.change(r, checkout.Cancelled)
+			}
+			heads = append(heads, r.Head)
+		}
+		return heads, nil
+	})
 }
 
 func (l ledger) EraseCheckouts(ctx context.Context, ids []checkout.ID, _ time.Time) error {

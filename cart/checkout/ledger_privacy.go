@@ -37,17 +37,20 @@ type Erasures interface {
 	// Erase removes the personal data of the given carts and, if customer is not empty, of that customer. Their
 	// checkouts lose Customer, Personal and the digest, and their abandoned-cart events are deleted. A customer's
 	// uncompleted checkouts are deleted with their events; those of a deleted guest cart can still be completed. The
-	// cart ids are kept, because a disconnected region may still have the carts.
+	// cart ids are kept, because a disconnected region may still have the carts. Live watches become due.
 	Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error
 
 	// EraseGuests erases guest carts that were merged into an erased customer's cart. Unlike Erase, it also deletes
 	// their uncompleted checkouts.
 	EraseGuests(ctx context.Context, carts []rules.ID, now time.Time) error
 
-	// EraseDeleted is like Erase without a customer, but defers the erasure of a guest cart while one of its checkouts has a
-	// pending payment or an undelivered checkout.completed event, or is open after a failed attempt. It returns those carts. They
-	// can open no checkout and are not reported as abandoned. A later call completes their erasure, as does [Upkeep.Purge].
+	// EraseDeleted is like Erase without a customer, but defers the erasure of a guest cart while one of its checkouts is open,
+	// or has a pending payment or an undelivered checkout.completed event. It returns those carts. They can open no checkout and
+	// are not reported as abandoned. A later call completes their erasure, as does [Upkeep.Purge].
 	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error)
+
+	// CancelUnpaid is like [Payments.CancelUnlessPending] for several checkouts. It returns the heads of those that exist.
+	CancelUnpaid(ctx context.Context, ids []ID, now time.Time) ([]Head, error)
 
 	// EraseCheckouts makes checkouts lose Customer, Personal and the digest. Their carts can still open others.
 	EraseCheckouts(ctx context.Context, ids []ID, now time.Time) error

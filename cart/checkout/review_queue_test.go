@@ -75,7 +75,7 @@ func TestRejectedErasureDoesNotBlockOthers(t *testing.T) {
 	var ids []rules.ID
 	for range 5 {
 		h := r.guest(add("A", 1), giveEmail)
-		r.open(h)
+		must(r.Cancel(r.ctx, r.open(h), backEnd))
 		ids = append(ids, h.cart)
 	}
 	r.kill()

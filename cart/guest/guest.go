@@ -249,7 +249,7 @@ func (s Service) Erase(ctx context.Context, d Data, options privacy.OptionsPolic
 		return result, err
 	}
 	if s.Checkouts != nil {
-		result.Options, err = s.Checkouts.EraseOptions(ctx, slices.Concat(d.Checkouts, d.SameAddress), options)
+		result.Options, err = s.Checkouts.PrepareErasure(ctx, slices.Concat(d.Checkouts, d.SameAddress), options)
 		if err != nil {
 			return result, err
 		}

@@ -60,14 +60,20 @@ var apiHTTPClient = &http.Client{
 
 // get requests path and decodes the JSON response into the value that into points to.
 func (c *apiClient) get(ctx context.Context, path string, into any) error {
+	_, err := c.getWithHeader(ctx, path, into)
+	return err
+}
+
+// getWithHeader is like get, and also returns the headers of the response.
+func (c *apiClient) getWithHeader(ctx context.Context, path string, into any) (http.Header, error) {
 	response, err := c.exchange(ctx, http.MethodGet, path, http.StatusOK)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := json.Unmarshal(response.body, into); err != nil {
-		return fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
+		return nil, fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
 	}
-	return nil
+	return response.header, nil
 }
 
 // urlHint returns advice to append to an error, if no connection could be made.
@@ -79,7 +85,7 @@ func urlHint(err error) string {
 }
 
 // exchange sends a request, which must be idempotent, and returns the response if its status is want. It retries if
-// the node responds with a short Retry-After.
+// the node responds with a short Retry-After. If the status is another, it returns the response together with the error.
 func (c *apiClient) exchange(ctx context.Context, method, path string, want int) (apiResponse, error) {
 	return c.repeat(ctx, want, func() (apiResponse, error) { return c.send(ctx, method, path) })
 }
@@ -98,7 +104,7 @@ func (c *apiClient) repeat(ctx context.Context, want int, send func() (apiRespon
 		pause := time.Duration(seconds) * time.Second
 		mayRetry := err == nil && pause <= maxRetryAfter && attempt < apiAttempts
 		if !mayRetry {
-			return apiResponse{}, errors.New(printable(c.describeFailure(response)))
+			return response, errors.New(printable(c.describeFailure(response)))
 		}
 		if !retry.Sleep(ctx, pause) {
 			return apiResponse{}, ctx.Err()

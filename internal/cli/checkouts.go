@@ -342,7 +342,8 @@ func checkoutsEraseCommand(environ []string) *cobra.Command {
 		Use:   "erase ID",
 		Short: "Permanently remove the personal data from a checkout",
 		Long: "Remove the customer id, email, addresses, note and metadata from a checkout, and its line options unless its order\n" +
-			"may still need them. This cannot be undone. To erase all of a guest's data, run cartd guests erase.\n\n" +
+			"may still need them. An unpaid checkout is canceled. This cannot be undone. To erase all of a guest's data, run\n" +
+			"cartd guests erase.\n\n" +
 			"The command first warns of a pending payment, and of a paid order whose webhook is undelivered. It does not ask for\n" +
 			"confirmation, so use --dry-run to see this before you erase.",
 	}, func(cmd *cobra.Command, c *apiClient, id, query string) error {

@@ -90,7 +90,7 @@ func TestCustomerCommandsNameTheIDsOfLaterMerges(t *testing.T) {
 }
 
 func TestErasureWarnsOfPendingPayments(t *testing.T) {
-	const warning = "its order arrives without\nthe email and addresses:\n  debit\n"
+	const warning = "its order arrives without the email and addresses:\n  debit\n"
 	for _, command := range []string{"customers erase --dry-run", "customers erase", "guests erase --yes"} {
 		for state, warns := range map[string]bool{"pending": true, "failed": false, "completed": false} {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -18,8 +18,8 @@ const eraseOptionsFlag = "erase-options"
 // eraseCommand is like apiCommand, and adds --erase-options. It passes do the query string for that flag, which is empty if the
 // flag is not set.
 func eraseCommand(environ []string, cmd *cobra.Command, do func(cmd *cobra.Command, c *apiClient, id, query string) error) *cobra.Command {
-	erase := cmd.Flags().Bool(eraseOptionsFlag, false, "if not set, closed checkouts lose their line options, such as engravings, "+
-		"unless their order is undelivered; true also erases those, and false keeps all")
+	erase := cmd.Flags().Bool(eraseOptionsFlag, false, "if not set, checkouts lose their line options, such as engravings, "+
+		"unless a payment is pending or the order is undelivered; true includes undelivered orders, and false keeps all")
 	flag := cmd.Flags().Lookup(eraseOptionsFlag)
 	flag.DefValue = "" // neither value is the default
 
@@ -45,8 +45,8 @@ func idsWithOptions(checkouts ...client.Checkout) (ids []string) {
 // returns an error if the node's release erases no options by default, and withOptions names checkouts that may have some.
 func reportOptions(w io.Writer, query string, header http.Header, withOptions []string) error {
 	if kept := header.Get("Cart-Options-Kept"); kept != "" {
-		fmt.Fprintf(w, "\nWarning: these checkouts keep their line options, because their orders may still need them. Once one is canceled,\n"+
-			"or the shop has its order, erase it with cartd checkouts erase:\n  %s\n", printable(kept))
+		fmt.Fprintf(w, "\nWarning: these checkouts keep their line options, because their orders may still need them. Once its payment\n"+
+			"has ended, or the shop has its order, erase each with cartd checkouts erase:\n  %s\n", printable(kept))
 	}
 
 	keptAll := query == "" && header.Get("Cart-Options-Erased") == ""

@@ -32,8 +32,9 @@ func guestsCommand(environ []string) *cobra.Command {
 	}, g.export), eraseCommand(environ, &cobra.Command{
 		Use:   "erase EMAIL",
 		Short: "Permanently erase a guest in all regions",
-		Long: "Erase a guest's carts, queued cart.abandoned events, and personal data in checkouts. This cannot be undone. If the\n" +
-			"command fails, run it again. It also fails if a region was not searched; run it again once that region is back.\n\n" + matchHelp,
+		Long: "Erase a guest's carts, queued cart.abandoned events, and personal data in checkouts, and cancel the unpaid checkouts.\n" +
+			"This cannot be undone. If the command fails, run it again. It also fails if a region was not searched; run it again once\n" +
+			"that region is back.\n\n" + matchHelp,
 	}, g.erase))
 	for _, sub := range cmd.Commands() {
 		sub.Args = usageArgs(cobra.ExactArgs(1))
@@ -108,7 +109,8 @@ func (g *guestCommands) erase(cmd *cobra.Command, c *apiClient, email, query str
 	}
 	path := guestPath(email) + strings.Replace(query, "?", "&", 1)
 	response, err := c.exchange(cmd.Context(), http.MethodDelete, path, http.StatusNoContent)
-	if err != nil {
+	missedRegion := response.status == http.StatusConflict && response.header.Get(unsearchedHeader) != ""
+	if err != nil && !missedRegion {
 		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
 
@@ -131,7 +133,11 @@ func checkAllSearched(w io.Writer, header http.Header) error {
 	}
 
 	warnOfUnsearched(w, header)
-	return errors.New("the erasure is incomplete, because a region was not searched; repeat it once that region is back")
+	done := "nothing was found in the others"
+	if header.Get("Cart-Erasure") == "erased" {
+		done = "the matches above are erased"
+	}
+	return fmt.Errorf("the erasure is incomplete, because a region was not searched; %s; repeat it once that region is back", done)
 }
 
 // review fetches a guest's export as [apiClient.readExport] does, and shows the matches on standard error.

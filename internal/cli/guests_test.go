@@ -85,6 +85,49 @@ func TestErasureNamesWhatStaysUncertain(t *testing.T) {
 	}
 }
 
+func TestIncompleteErasureSaysWhatIsDone(t *testing.T) {
+	for _, status := range []int{http.StatusConflict, http.StatusNoContent} { // a node of 0.12.0 responds with 204
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				fmt.Fprint(w, `{"carts":[{}]}`)
+				return
+			}
+			w.Header().Set("Cart-Unsearched-Regions", "asia")
+			w.Header().Set("Cart-Erasure", "erased")
+			w.Header().Set("Cart-Options-Kept", "kept-checkout")
+			w.WriteHeader(status)
+			fmt.Fprint(w, `{"type":"/problems/erasure-incomplete"}`)
+		}))
+		var stdout, stderr bytes.Buffer
+		code := runWithStreams(t.Context(), []string{"guests", "erase", "--yes", "a@shop.example", "--url", server.URL}, nil, nil, &stdout, &stderr)
+		server.Close()
+
+		for _, want := range []string{"asia", "kept-checkout", "the matches above are erased", "repeat it"} {
+			if code != 1 || stdout.Len() > 0 || !strings.Contains(stderr.String(), want) {
+				t.Errorf("status %d: got exit code %d and\n%s%s\nwant %q", status, code, &stdout, &stderr, want)
+			}
+		}
+	}
+}
+
+func TestListOfCartsNamesUnsearchedRegionsOnce(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cart-Unsearched-Regions", "asia")
+		if r.URL.Query().Get("cursor") == "" {
+			fmt.Fprint(w, `{"carts":[],"next_cursor":"next"}`)
+			return
+		}
+		fmt.Fprint(w, `{"carts":[]}`)
+	}))
+	defer server.Close()
+
+	var stdout, stderr bytes.Buffer
+	code := runWithStreams(t.Context(), []string{"carts", "list", "--url", server.URL}, nil, nil, &stdout, &stderr)
+	if code != 0 || strings.Count(stderr.String(), "asia") != 1 {
+		t.Errorf("got exit code %d and\n%s%s", code, &stdout, &stderr)
+	}
+}
+
 func TestGuestCommandsNameUnsearchedRegions(t *testing.T) {
 	const found = `{"carts":[{}]}`
 	for _, test := range []struct {

@@ -60,16 +60,24 @@ func parseTimeFilter(text string) (string, error) {
 }
 
 // items iterates over the matching items, fetching pages as needed. If a request fails, it yields the error and stops.
-func (l *listing[T]) items(ctx context.Context, c *apiClient) iter.Seq2[json.RawMessage, error] {
+// It warns once if the list may lack a region's carts.
+func (l *listing[T]) items(ctx context.Context, c *apiClient, warnings io.Writer) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
+		warned := false
 		for more := true; more; {
 			var page struct {
 				Carts, Checkouts []json.RawMessage // a response has only one of them
 				NextCursor       string            `json:"next_cursor"`
 			}
-			if err := c.get(ctx, "/v1/"+l.name+"?"+l.query.Encode(), &page); err != nil {
+			header, err := c.getWithHeader(ctx, "/v1/"+l.name+"?"+l.query.Encode(), &page)
+			if err != nil {
 				yield(nil, err)
 				return
+			}
+
+			if !warned {
+				warnOfUnsearched(warnings, header)
+				warned = header.Get(unsearchedHeader) != ""
 			}
 			for _, item := range append(page.Carts, page.Checkouts...) {
 				if !yield(item, nil) {
@@ -84,7 +92,7 @@ func (l *listing[T]) items(ctx context.Context, c *apiClient) iter.Seq2[json.Raw
 
 func (l *listing[T]) print(cmd *cobra.Command, c *apiClient, _ []string) error {
 	var printed uint
-	for encoded, err := range l.items(cmd.Context(), c) {
+	for encoded, err := range l.items(cmd.Context(), c, cmd.ErrOrStderr()) {
 		switch {
 		case err != nil && printed > 0:
 			err = fmt.Errorf("the list is incomplete: %w", err)

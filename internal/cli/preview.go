@@ -77,8 +77,8 @@ func warnOfPendingPayments(w io.Writer, checkouts []client.Checkout) {
 	}
 
 	if len(pending) > 0 {
-		fmt.Fprintf(w, "\nWarning: these checkouts have a pending payment. If one succeeds after the erasure, its order arrives without\n"+
-			"the email and addresses:\n  %s\n", printable(strings.Join(pending, ", ")))
+		fmt.Fprintf(w, "\nWarning: these checkouts have a pending payment. cartd tries to cancel those that it has started.\n"+
+			"If one succeeds after the erasure, its order arrives without the email and addresses:\n  %s\n", printable(strings.Join(pending, ", ")))
 	}
 }
 
@@ -102,10 +102,10 @@ func warnOfLaterIDs(w io.Writer, header http.Header) {
 
 const unsearchedHeader = "Cart-Unsearched-Regions"
 
-// warnOfUnsearched names the regions whose carts a search for a guest may have missed, according to the headers of its response.
+// warnOfUnsearched names the regions whose carts a search may have missed, according to the headers of its response.
 func warnOfUnsearched(w io.Writer, header http.Header) {
 	if regions := header.Get(unsearchedHeader); regions != "" {
-		fmt.Fprintf(w, "\nWarning: these regions were not searched, so they may have more of the guest's carts. Repeat the command\n"+
+		fmt.Fprintf(w, "\nWarning: these regions were not searched, so they may have more carts. Repeat the command\n"+
 			"later, once cartd status shows that they are reachable and caught up:\n  %s\n", printable(regions))
 	}
 }

@@ -270,11 +270,13 @@ inBrowser('the preview of an erasure lists an unpaid checkout with the guest’s
   assert.doesNotMatch(JSON.stringify(await backEnd('GET', `/v1/checkouts/${unpaid.id}`)), /Lindenstraße/);
 });
 
-inBrowser('a guest’s search, preview and erasure name the regions that were not searched', desktop, async (page) => {
+/** Checks the notices about regions, with the given status of the erasure. */
+async function checkUnsearchedRegions(page, erasureStatus) {
   await fillCart({ email: 'yara@example.com', shipping_address: address });
   await page.route(/\/v1\/(carts|guests)\?email=/, async (route) => { // this node has no other regions
     const response = await route.fetch();
-    return route.fulfill({ response, headers: { ...response.headers(), 'cart-unsearched-regions': 'asia, <b>us</b>' } });
+    const status = route.request().method() === 'DELETE' ? erasureStatus : response.status();
+    return route.fulfill({ response, status, headers: { ...response.headers(), 'cart-unsearched-regions': 'asia, <b>us</b>' } });
   });
   const notice = /not searched.*: asia, <b>us<\/b>\. Repeat this later/;
 
@@ -288,8 +290,12 @@ inBrowser('a guest’s search, preview and erasure name the regions that were no
   await page.getByLabel('cannot be undone').check();
   await click(page, 'Erase the guest');
   await expectText(page.getByRole('status'), notice);
+  await expectText(page.getByRole('status'), /^The erasure is incomplete\. The records that were found are erased\./);
   await checkAccessibility(page, 'office-unsearched-erased');
-});
+}
+
+inBrowser('a guest’s search, preview and erasure name the regions that were not searched', desktop, (page) => checkUnsearchedRegions(page, 409));
+inBrowser('a node of 0.12.0 reports an incomplete erasure with 204', desktop, (page) => checkUnsearchedRegions(page, 204));
 
 inBrowser('abandoned carts are paged, and summed by currency', desktop, async (page) => {
   const line = { sku: 'TEA', unit_price: { amount: 500, currency: 'JPY' } };

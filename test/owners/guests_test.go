@@ -20,11 +20,11 @@ const (
 	leftBehind  exception = "What a guest enters without opening a checkout passes to the next guest who enters an email."
 	anonymous   exception = "A guest who gave no email is not found."
 	login       exception = "A login gives the customer the guest cart and its checkouts."
-	openOptions exception = "Any other checkout keeps its options"
+	paidOptions exception = "removes the options, unless a payment is pending"
 	sameAddress exception = "So an uncertain checkout without a payment attempt is erased with the guest if one of the guest's own checkouts on that cart has the same address."
 )
 
-var exceptions = []exception{submitted, leftBehind, anonymous, login, openOptions, sameAddress}
+var exceptions = []exception{submitted, leftBehind, anonymous, login, paidOptions, sameAddress}
 
 func TestExceptionsAreInTheManual(t *testing.T) {
 	manual := strings.Join(strings.Fields(testutil.ReadFile(t, "docs/reference/privacy.md")), " ")
@@ -362,11 +362,11 @@ func (b *browser) checkGone(v *visited, carts string) {
 		now := b.checkout(holder.checkout)
 		for _, text := range v.texts {
 			if strings.Contains(now, text) {
-				isOpenEngraving := strings.Contains(text, "engraving") && !isCompleted(now)
+				isBeingPaid := strings.Contains(text, "engraving") && holder.then == "pays" && !isCompleted(now)
 				wasNamed := slices.Contains(b.keptOptions[v.who], holder.checkout)
 				wasNamedToOther := holder.taken && slices.Contains(b.keptOptions[other(v.who)], holder.checkout)
 				b.fail("remains", "a checkout has "+text, excuse{submitted, holder.who != v.who}, excuse{anonymous, !holder.hasEmail()},
-					excuse{openOptions, isOpenEngraving && (wasNamed || wasNamedToOther)}, takenByLogin)
+					excuse{paidOptions, isBeingPaid && (wasNamed || wasNamedToOther)}, takenByLogin)
 			}
 		}
 	}

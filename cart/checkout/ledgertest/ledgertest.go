@@ -24,6 +24,7 @@ func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
 		"SaleDuringManagedAttempt": saleDuringManagedAttempt, "Watches": watches,
 		"Holds": holds, "OpeningWithHolds": openingWithHolds, "SellOut": sellOut,
 		"EraseWhilePending": eraseWhilePending, "AttemptAfterErasure": attemptAfterErasure, "EraseDeleted": eraseDeleted, "Merges": merges,
+		"CancelUnpaid": cancelUnpaid,
 	})
 }
 

@@ -88,6 +88,30 @@ func eraseCheckouts(s Shop) {
 	s.Equal("goods without options", s.Get(sold).Goods, sold.Row.Goods)
 }
 
+func cancelUnpaid(s Shop) {
+	open, other := Fresh(""), Fresh("")
+	s.Open(open)
+	s.Open(other)
+	sold, paying, failed := s.Buy(Fresh("")), s.Reserve(Fresh("")), s.Reserve(Fresh(""))
+	s.FailPayment(failed, 1)
+
+	want := map[checkout.ID]checkout.State{
+		open.Row.ID: checkout.Cancelled, failed.Row.ID: checkout.Cancelled, sold.Row.ID: checkout.Completed, paying.Row.ID: checkout.Open,
+	}
+	ids := []checkout.ID{open.Row.ID, failed.Row.ID, sold.Row.ID, paying.Row.ID, NewID()}
+	heads, err := s.Ledger.CancelUnpaid(s.Context(), ids, open.Sale.Now)
+	s.Check(err)
+
+	got := make(map[checkout.ID]checkout.State)
+	for _, head := range heads {
+		got[head.ID] = head.State
+	}
+	s.Equal("states", got, want)
+	s.Equal("stored state", s.Get(open).State, checkout.Cancelled)
+	s.Equal("state of another checkout", s.Get(other).State, checkout.Open)
+	s.WantBlocked(paying.Rival(), paying, 1)
+}
+
 func eraseDeleted(s Shop) {
 	eraseCart := func(o Offer) (deferred bool) {
 		carts, err := s.Ledger.EraseDeleted(s.Context(), []rules.ID{o.Row.Cart}, o.Sale.Now)
@@ -99,7 +123,9 @@ func eraseDeleted(s Shop) {
 
 	unpaid := Fresh("")
 	s.Open(unpaid)
-	s.Equal("deferred without an attempt", eraseCart(unpaid), false)
+	s.Equal("deferred for an open checkout", eraseCart(unpaid), true)
+	unpaid.Sale.Now = unpaid.Row.ExpiresAt
+	s.Equal("deferred after its expiry", eraseCart(unpaid), false)
 	s.Equal("deferred for an undelivered order", eraseCart(s.Buy(Fresh(""))), true)
 
 	paying, forgotten := s.Reserve(Fresh("")), s.Reserve(Fresh(""))

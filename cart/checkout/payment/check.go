@@ -104,7 +104,7 @@ func (k *checker) check(ctx context.Context, w checkout.Watch, p purpose) (void 
 		return !pending, nil
 	}
 	action := Cancel
-	if pending && k.checkout.State == checkout.Open && p == keep {
+	if pending && p == keep && k.mayContinue(w) {
 		action = Status
 	}
 	reply, err := k.call(ctx, k.newCall(action, w))
@@ -126,6 +126,12 @@ func (k *checker) check(ctx context.Context, w checkout.Watch, p purpose) (void 
 	return k.replies[w.Attempt].State == Failed && !pending, nil
 }
 
+// mayContinue reports whether a pending payment should still be offered to the shopper. The order of an erased checkout would have
+// no address, but a payment that has been processing is past the shopper's control.
+func (k *checker) mayContinue(w checkout.Watch) bool {
+	return k.checkout.State == checkout.Open && (!k.checkout.Erased() || w.Processing)
+}
+
 // wasInterrupted reports whether the request that started an attempt is over, and has stored no reference. It looks at the
 // watch, because a back end can set the attempt's reference.
 func (k *checker) wasInterrupted(attempt int) bool {
@@ -140,6 +146,8 @@ func (k *checker) apply(ctx context.Context, w checkout.Watch, action Action, re
 	switch {
 	case reply.State == Paid:
 		return k.sell(ctx, w, reply.OrderID)
+	case givenUp && k.isPending(w.Attempt) && k.checkout.Erased():
+		return k.cancelErased(ctx)
 	case givenUp && k.isPending(w.Attempt):
 		return k.fail(ctx, w.Attempt)
 	case reply.State == Processing && unrecorded:
@@ -199,6 +207,15 @@ func (k *checker) fail(ctx context.Context, attempt int) error {
 	}
 	k.checkout = c
 	return nil
+}
+
+// cancelErased ends an erased checkout together with its attempt. If the payment takes money after all, it is then refunded.
+func (k *checker) cancelErased(ctx context.Context) error {
+	_, err := k.checkouts.Cancel(ctx, k.id, trusted)
+	if err != nil && !hasReason(err, checkout.Closed) { // another check may have completed the checkout
+		return err
+	}
+	return k.read(ctx)
 }
 
 // failWithoutReply ends an attempt that the endpoint has failed to cancel, so that one provider's outage does not block the other

@@ -7,7 +7,6 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/hold"
-	"cartd/cart/privacy"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -50,12 +49,6 @@ var obstacles = map[string]obstacle{
 		limit: []int64{5},
 		arise: func(w *world, _ order) { w.sellVases(0) },
 		alone: string(hold.Unavailable), replacing: string(hold.Unavailable),
-	},
-	"erasure": {
-		arise: func(w *world, o order) {
-			must(w.staff.EraseCheckout(w.t.Context(), o.id, privacy.EraseUnneededOptions))
-		},
-		alone: "closed", replacing: string(checkout.Closed),
 	},
 }
 

@@ -41,7 +41,9 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 		// A live watch keeps its reference, so that a late payment is refunded.
 		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND "+isEndedWatch,
 		updateWatch+"erased = TRUE WHERE checkout IN ("+unsold+")",
-		updateWatch+"fields_hash = '' WHERE fields_hash <> '' AND checkout IN ("+allErasedIDs+")",
+		// The next check cancels a pending payment. Only live watches have a hash, so a repeated erasure causes no check.
+		updateWatch+"fields_hash = '', due_at = CASE WHEN due_at IS NULL THEN NULL ELSE started_at END "+
+			"WHERE fields_hash <> '' AND checkout IN ("+allErasedIDs+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_outbox WHERE "+ofErased+" AND subject NOT IN ("+erasedIDs+")",
@@ -115,6 +117,32 @@ func (l *Ledger) Attribute(ctx context.Context, customer string, guests []rules.
 			" AND (SELECT count(*) FROM cartd_ledger_carts AS erasure WHERE erasure.cart = cartd_ledger_checkouts.id) = 0",
 		"UPDATE cartd_ledger_outbox SET customer = @customer"+unattributed+" AND body IS NOT NULL")
 	return err
+}
+
+// CancelUnpaid implements [checkout.Erasures].
+func (l *Ledger) CancelUnpaid(ctx context.Context, ids []checkout.ID, now time.Time) (heads []checkout.Head, _ error) {
+	const (
+		unpaid    = "id IN @ids AND " + unindexedState + " IN ('open', 'expired') AND NOT (" + isBeingPaid + ")"
+		cancelled = "SELECT id FROM cartd_ledger_checkouts WHERE id IN @ids AND " + unindexedState + " = 'cancelled'"
+	)
+	args := withLapses(Args{"ids": list(ids), "now": millis(now)}, now)
+
+	var t Transaction
+	t.add(args, lockCheckouts)
+	l.addChange(&t, args, checkout.Cancelled, unpaid)
+	t.add(args, "DELETE FROM cartd_ledger_reservations WHERE checkout IN ("+cancelled+")")
+	t.addHoldRelease(ids...)
+	found := t.add(args, selectRows+"WHERE id IN @ids")
+	if err := l.db.Run(ctx, t); err != nil {
+		return nil, err
+	}
+
+	for _, row := range asRows(found.Rows) {
+		l.retained.addCheckout(row)
+		l.noteChange(row.Head, now)
+		heads = append(heads, row.Head)
+	}
+	return heads, nil
 }
 
 // The erasure of a single checkout is recorded as that of a cart with the checkout's id. Backups, joins, failovers and

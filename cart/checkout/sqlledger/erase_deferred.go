@@ -26,13 +26,12 @@ const (
 	isBeingPaid   = "state IN ('open', 'expired') AND " + mayBePending + " AND " + hasUnfailedAttempt
 	isUndelivered = "(SELECT count(*) FROM cartd_ledger_outbox WHERE subject = cartd_ledger_checkouts.id " +
 		"AND type = '" + string(Completed) + "') > 0"
-	mayPayAgain = "state = 'open' AND expires_at > @now AND " +
-		"(SELECT count(*) FROM cartd_ledger_payments WHERE checkout = cartd_ledger_checkouts.id) > 0"
+	isPayable   = "state = 'open' AND expires_at > @now"
 	wasJustSold = "completed_at > @grace AND cart IN (" + deferredAmong + ")"
 
 	// neededAmong yields the guest carts among @carts that have a checkout whose personal data the shop still needs.
 	neededAmong = "SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND customer IS NULL AND (" +
-		isBeingPaid + " OR " + mayPayAgain + " OR " + isUndelivered + " OR " + wasJustSold + ")"
+		isBeingPaid + " OR " + isPayable + " OR " + isUndelivered + " OR " + wasJustSold + ")"
 )
 
 // EraseDeleted implements [checkout.Erasures].

@@ -82,7 +82,8 @@ func TestDeletionWaitsNoLongerThanNeeded(t *testing.T) {
 
 		unpaid := ledgertest.Fresh("")
 		s.Open(unpaid)
-		s.wantDeferred("without a payment", unpaid, 0, false)
+		s.wantDeferred("before the first attempt", unpaid, 0, true)
+		s.wantDeferred("after an expiry without an attempt", unpaid, checkout.DefaultTTL, false)
 		delivered := s.Buy(ledgertest.Fresh(""))
 		s.deliverCompletion(delivered)
 		s.wantDeferred("for an order that the shop has", delivered, 0, false)
@@ -95,6 +96,7 @@ func TestDeletionOfSeveralCarts(t *testing.T) {
 		s := open(t)
 		old, fresh, unpaid := s.Reserve(ledgertest.Fresh("")), s.Buy(ledgertest.Fresh("")), ledgertest.Fresh("")
 		s.Open(unpaid)
+		s.Cancel(unpaid)
 		s.delete(old, 0)
 		carts := []rules.ID{unpaid.Row.Cart, fresh.Row.Cart, old.Row.Cart, fresh.Row.Cart, rules.NewID()}
 		deferred, err := s.l.EraseDeleted(t.Context(), carts, time.Now())

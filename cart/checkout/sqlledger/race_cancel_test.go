@@ -16,6 +16,12 @@ var cancellationRaces = races{
 	"an attempt starts before the shopper cancels": func(a arena, o ledgertest.Offer) {
 		a.race(shoppersCancellation(a.opened(o)), attempt(o)).want("open")
 	},
+	"an attempt starts before an erasure cancels": func(a arena, o ledgertest.Offer) {
+		a.race(erasuresCancellation(a.opened(o)), attempt(o)).want("open")
+	},
+	"the checkout is sold before an erasure cancels": func(a arena, o ledgertest.Offer) {
+		a.race(erasuresCancellation(a.opened(o)), sale(o)).want("completed")
+	},
 	"an attempt starts before a back end cancels": func(a arena, o ledgertest.Offer) {
 		a.race(cancellation(a.opened(o)), attempt(o)).want("cancelled", "checkouts", "hold_counters", "holds", "outbox", "reservations")
 	},

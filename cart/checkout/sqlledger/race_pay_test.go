@@ -9,7 +9,7 @@ var paymentRaces = races{
 	},
 	"the cart is deleted": func(a arena, _ ledgertest.Offer) {
 		o := a.opened(ledgertest.Fresh(""))
-		a.race(attempt(o), deletion(o)).want(erased)
+		a.race(attempt(o), deletion(at(o, o.Row.ExpiresAt))).want(erased)
 	},
 	"the checkout is sold": func(a arena, o ledgertest.Offer) {
 		a.Open(o)

@@ -180,6 +180,16 @@ func shoppersCancellation(o ledgertest.Offer) request {
 	}}
 }
 
+func erasuresCancellation(o ledgertest.Offer) request {
+	return request{run: func(ctx context.Context, l *sqlledger.Ledger) (string, error) {
+		heads, err := l.CancelUnpaid(ctx, []checkout.ID{o.Row.ID}, o.Sale.Now)
+		if err != nil {
+			return "", err
+		}
+		return describeHead(heads[0], nil)
+	}}
+}
+
 // expiry expires all checkouts that are due with o.
 func expiry(o ledgertest.Offer) request {
 	return request{run: func(ctx context.Context, l *sqlledger.Ledger) (string, error) {

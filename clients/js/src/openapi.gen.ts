@@ -15,7 +15,8 @@ export interface paths {
          * List carts
          * @description Returns a page of carts, least recently updated first. The results come from the region's database, which can
          *     lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
-         *     appear again. Empty parameters other than `email` are ignored.
+         *     appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
+         *     list may lack those regions' changes.
          *
          *     A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
          *
@@ -74,12 +75,11 @@ export interface paths {
          *     regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
          *     too.
          *
-         *     Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
-         *     open checkout can still be completed, but can then start no payment attempt.
+         *     Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. No
+         *     checkout is canceled.
          *
-         *     A checkout that is being paid keeps that data until the payment has ended and no further attempt can start. A
-         *     completed checkout keeps it until its `checkout.completed` webhook was delivered or discarded. To remove the data
-         *     at once, erase the guest or the checkout.
+         *     They keep that data while one of them is open or has a pending payment, and until their `checkout.completed` webhooks
+         *     were delivered or discarded. To remove the data at once, erase the guest or the checkout.
          *
          *     Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
          *     longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
@@ -350,7 +350,7 @@ export interface paths {
          *     total. Call it when you show the cart page, and after each change there. The request is always safe to repeat.
          *
          *     To quote only some lines, send `line_item_ids`. The response still has the whole cart. It is a 409 if one of the
-         *     lines is not in the cart. A body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any
+         *     lines is not in the cart. A body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any
          *     other must be JSON without unknown fields.
          *
          *     If a price, title or image differs from the catalog's, the new value is written to the cart. That write changes
@@ -509,7 +509,7 @@ export interface paths {
          *
          *     The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
          *     `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
-         *     body that is blank, `{}`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
+         *     body that is blank, `{}`, `[]`, `null` or `""` counts as none, whatever its content type. Any other must be JSON without
          *     unknown fields.
          *
          *     Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
@@ -685,8 +685,11 @@ export interface paths {
          * @description Permanently removes the customer ID, email, addresses, note and metadata from one checkout. The record of what
          *     was sold remains, and the cart does not change. The request is safe to repeat.
          *
-         *     Its line options are removed too, unless its order may still need them. With `erase_options=true`, a checkout that
-         *     can still be completed returns 422.
+         *     An open or expired checkout is canceled, unless it has a pending payment. If cartd has started that payment, it asks
+         *     the shop's endpoint to cancel it.
+         *
+         *     The line options are removed too, unless the order may still need them. With `erase_options=true`, a checkout with
+         *     a pending payment returns 422.
          *
          *     Requires an API key with the `admin` scope.
          */
@@ -800,8 +803,8 @@ export interface paths {
          *     The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
          *     409 `hold-unavailable`, no attempt starts, and the checkout stays open.
          *
-         *     The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn or has got
-         *     a sales limit since the opening. Open a new checkout then.
+         *     The response is 409 `checkout-closed` if the checkout has been erased, or if a product has been withdrawn, has sold
+         *     out in the products file, or has got a sales limit since the opening. Open a new checkout then.
          *
          *     A checkout can start 50 attempts. After that, the response is 429 `rate-limited`. Cancel the checkout, and open another.
          *
@@ -1062,8 +1065,10 @@ export interface paths {
          *     checkout, or is now another person's, is kept, and loses only the guest's details and lines. The checkouts in
          *     the export's `same_address_checkout_ids` are erased too. Data whose owner is uncertain is left unchanged.
          *
-         *     If the response is not 204, retry the request to finish the erasure. If it has `Cart-Unsearched-Regions`, repeat
-         *     the request later.
+         *     Unpaid checkouts are canceled, as when a checkout is erased.
+         *
+         *     If the response is not 204, repeat the request to finish the erasure. After a 409, first note its headers, and wait
+         *     until the regions that it names are back.
          *
          *     Requires an API key with the `admin` scope.
          */
@@ -1105,7 +1110,8 @@ export interface paths {
          * @description Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
          *     disconnected region applies the erasure when it reconnects. The customer ID, email, addresses, note and
          *     metadata are removed from the checkouts of these carts; the record of what was sold remains. If an ID was used
-         *     after it had been merged into another, the data whose owner is uncertain is left unchanged.
+         *     after it had been merged into another, the data whose owner is uncertain is left unchanged. Unpaid checkouts
+         *     are deleted. If cartd has started a pending payment, it asks the shop's endpoint to cancel it.
          *
          *     If the ID was merged into another, the details and lines that the merge copied stay with that ID, which
          *     `Cart-Merged-Into` names. To erase the person, erase that ID too.
@@ -1143,7 +1149,8 @@ export interface paths {
          * Merge another customer's carts
          * @description Merges the carts of `from_customer_id` into this customer's, in every currency and by the rules of a login. Use it
          *     to link accounts or to change the login provider. The request is safe to repeat. After an error, some of the carts
-         *     may be merged.
+         *     may be merged. If the response has `Cart-Unsearched-Regions`, repeat the request later, because it misses the carts
+         *     that only those regions have.
          *
          *     Checkouts keep their `customer_id`, but exporting or erasing this customer now also covers `from_customer_id`. If
          *     that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
@@ -2668,7 +2675,7 @@ export interface components {
          * @description The machine-readable error type. Later releases can add types; handle an unknown type by its HTTP status.
          * @enum {string}
          */
-        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/forbidden" | "/problems/hold-unavailable" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
+        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/erasure-incomplete" | "/problems/forbidden" | "/problems/hold-unavailable" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
         /**
          * @description An error, in the RFC 9457 problem details format. In code, match on `type`.
          *
@@ -3249,7 +3256,7 @@ export interface components {
     parameters: {
         /**
          * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
-         *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
+         *     these are all checkouts without a pending payment, unless their `checkout.completed` webhook is undelivered.
          *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
          *     the same effect. Any other parameter or field returns 400, and nothing is erased.
          * @example false
@@ -3423,8 +3430,8 @@ export interface components {
         /** @description The number of checkouts whose line options this request removed. */
         CartOptionsErased: number;
         /**
-         * @description The IDs of the checkouts that keep their line options because they can still be completed, or their order is
-         *     undelivered, separated by commas. Erase each by its ID once it is canceled or its order is delivered. The header is
+         * @description The IDs of the checkouts that keep their line options because a payment is pending, or their order is
+         *     undelivered, separated by commas. Erase each by its ID once its payment has ended or its order is delivered. The header is
          *     absent if there are none, and with `erase_options=false`.
          *     After 25 IDs it ends with `...`; the erasure's log line lists all of the person's checkouts.
          */
@@ -3435,7 +3442,7 @@ export interface components {
          */
         CartUncertain: string;
         /**
-         * @description The regions whose carts a search by email may have missed, because they are unreachable, have no database, or this
+         * @description The regions whose carts the request may have missed, because they are unreachable, have no database, or this
          *     region has not caught up with them. Repeat the request later, until the header is absent. The names are separated
          *     by commas. After 400 bytes the list ends with `...`.
          * @example asia, us
@@ -5607,7 +5614,7 @@ export interface operations {
             query?: {
                 /**
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
-                 *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
+                 *     these are all checkouts without a pending payment, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
                  *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
@@ -6376,7 +6383,7 @@ export interface operations {
                 email: string;
                 /**
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
-                 *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
+                 *     these are all checkouts without a pending payment, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
                  *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
@@ -6414,6 +6421,35 @@ export interface operations {
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /**
+             * @description `erasure-incomplete`: the data that was found is erased, but the regions in `Cart-Unsearched-Regions` may have more.
+             *     A repeated request does not report the checkouts in `Cart-Options-Kept` again.
+             */
+            409: {
+                headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
+                    "Cart-Uncertain": components["headers"]["CartUncertain"];
+                    "Cart-Options-Erased": components["headers"]["CartOptionsErased"];
+                    "Cart-Options-Kept": components["headers"]["CartOptionsKept"];
+                    "Cart-Erasure": components["headers"]["CartErasure"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "type": "/problems/erasure-incomplete",
+                     *       "title": "Erasure incomplete",
+                     *       "status": 409,
+                     *       "detail": "These regions were not searched, so repeat the erasure once they are back: asia; the data in the other regions was erased.",
+                     *       "instance": "/v1/guests"
+                     *     }
+                     */
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
@@ -6472,7 +6508,7 @@ export interface operations {
             query?: {
                 /**
                  * @description Selects the checkouts that lose the options of their lines, such as engravings. Those lines get new IDs. By default,
-                 *     these are the checkouts that can no longer be completed, unless their `checkout.completed` webhook is undelivered.
+                 *     these are all checkouts without a pending payment, unless their `checkout.completed` webhook is undelivered.
                  *     `true` includes the undelivered orders, and `false` keeps all options. The field `erase_options` of a JSON body has
                  *     the same effect. Any other parameter or field returns 400, and nothing is erased.
                  * @example false
@@ -6596,9 +6632,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The carts that received a merge. The list is empty if the other customer has no cart. */
+            /** @description The carts that received a merge. The list is empty if no cart of the other customer was found. */
             200: {
                 headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
                     "Cart-Link": components["headers"]["CartLink"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];

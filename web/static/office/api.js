@@ -60,6 +60,9 @@ export async function exchange(method, path, { query, signal, key = session.peek
     response = await send();
   }
   if (response?.status === 401) throw new Problem('unauthorized', 'This key is unknown or has been revoked. Sign in with another one.', 401);
+  // An incomplete erasure has taken effect, and its headers say what remains.
+  const isPartial = response?.status === 409 && response.headers.has('Cart-Unsearched-Regions');
+  if (response && isPartial) return response;
   if (!response?.ok) throw await problemOf(response);
   return response;
 }
@@ -95,11 +98,11 @@ export function signOut() {
   location.hash = '';
 }
 
-/** Names the regions whose carts a search by email may have missed. */
+/** Names the regions whose carts a search may have missed. */
 export function unsearchedNotice(/** @type {Headers} */ headers) {
   const regions = headers.get('Cart-Unsearched-Regions');
   if (!regions) return '';
-  return `These regions were not searched, and may have more carts with this email: ${regions}. Repeat this later, once they are back.`;
+  return `These regions were not searched, and may have more carts: ${regions}. Repeat this later, once they are back.`;
 }
 
 /**

@@ -32,7 +32,7 @@ function Confirmation(/** @type {{ id: string }} */ { id }) {
     await request('DELETE', `/v1/carts/${id}`).catch((error) => {
       if (!hasStatus(error, 404)) throw error; // A repeated erasure returns 404.
     });
-    refresh('The cart was erased. Its checkouts lose their personal data once no payment is open and the shop has received the orders.');
+    refresh('The cart was erased. Its checkouts lose their personal data once none can be paid and the shop has received the orders.');
   });
   return html`
     <form onSubmit=${run}>

@@ -31,7 +31,10 @@ function Confirmation(/** @type {{ id: string }} */ { id }) {
   });
   return html`
     <form onSubmit=${run}>
-      <p>The checkout keeps its lines and total, but loses the email, addresses, note and metadata. Check first that the shop has the order.</p>
+      <p>
+        The checkout keeps its lines and total, but loses the email, addresses, note and metadata. If it is unpaid, it is canceled.
+        Otherwise check first that the shop has the order.
+      </p>
       <${OptionsChoice} box=${options} />
       <label class="choice"><input type="checkbox" required />I understand that this cannot be undone</label>
       <${Failure} error=${error} />

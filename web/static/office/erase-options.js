@@ -34,8 +34,8 @@ export function idsWithOptions(/** @type {Checkout[]} */ checkouts) {
 export function optionsNotice(query, headers, withOptions) {
   const kept = headers.get('Cart-Options-Kept');
   if (kept) {
-    return 'Unfinished checkouts and undelivered orders keep their line options. ' +
-      `Note these ids, and erase each once it is canceled or the shop has its order: ${kept}`;
+    return 'Checkouts with a pending payment and undelivered orders keep their line options. ' +
+      `Note these ids, and erase each once its payment has ended or the shop has its order: ${kept}`;
   }
 
   // A node of 0.11.0 keeps the options by default, and does not send this header.

@@ -146,10 +146,11 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
     const { headers } = await exchange('DELETE', person.path, { query });
     const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';
     const withOptions = [...idsWithOptions(data.checkouts), ...(data.same_address_checkout_ids ?? [])];
+    const unsearched = unsearchedNotice(headers);
     const notices = [
-      `The ${person.kind} was erased${kept}.`,
+      unsearched ? `The erasure is incomplete. The records that were found are erased${kept}.` : `The ${person.kind} was erased${kept}.`,
       mergedNotice(headers),
-      unsearchedNotice(headers),
+      unsearched,
       'Remember to erase the copies in the shop’s other systems.',
       optionsNotice(query, headers, withOptions),
     ];
@@ -158,9 +159,9 @@ function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { perso
   const isPaying = data.checkouts.some(({ payment }) => payment?.state === 'pending');
   return html`
     <form onSubmit=${run}>
-      <p>The carts are deleted. Orders keep their lines and totals, but lose the email, addresses, note and metadata.</p>
+      <p>The carts are deleted, and unpaid checkouts are canceled. Orders keep their lines and totals, but lose the email, addresses, note and metadata.</p>
       ${person.kind === 'customer' && html`<p>Close the customer’s account first, or the next login creates a new cart.</p>`}
-      ${isPaying && html`<p class="callout warning">A payment is still pending. If it succeeds, its order will have no address.</p>`}
+      ${isPaying && html`<p class="callout warning">A payment is still pending. If it cannot be canceled and succeeds, its order will have no address.</p>`}
       ${data.undelivered_checkout_ids && html`
         <div class="callout warning" role="group" aria-label="Undelivered orders">
           <div>
