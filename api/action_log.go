@@ -184,6 +184,8 @@ func (x *exchange) outcome() string {
 	switch {
 	case x.status >= http.StatusInternalServerError:
 		return "failed"
+	case effect != "" && x.status == erasureIncomplete.status:
+		return "incomplete"
 	case effect == string(checkout.Erased):
 		return "done"
 	case effect != "":

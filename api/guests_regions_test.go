@@ -56,7 +56,8 @@ func TestRequestsNameUnsearchedRegions(t *testing.T) {
 }
 
 func TestIncompleteErasureErasesWhatItFinds(t *testing.T) {
-	m := openFullShop(t, shareStore, behind("asia"))
+	log := &recordLog{t: t}
+	m := openFullShop(t, shareStore, behind("asia"), log.install)
 	c := m.engraved()
 	paying := m.openAgain(c, "High Road")
 	m.do("POST", paying+"/payments", "", m.storefront...).want(201)
@@ -64,6 +65,7 @@ func TestIncompleteErasureErasesWhatItFinds(t *testing.T) {
 	erasure := m.do("DELETE", zoe, "", m.admin...).want(409)
 	erasure.wantContains("erasure-incomplete", "asia", "was erased", path.Base(paying))
 	erasure.wantErasure("erased")
+	log.want("erase-guest incomplete erasure-incomplete by caller-admin", c.ID, path.Base(paying))
 	erasure.wantOptions(0, paying)
 	if got := erasure.header.Get("Retry-After"); got != "" {
 		t.Errorf("got Retry-After: %s, which makes clients repeat the request at once", got)

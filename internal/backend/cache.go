@@ -117,6 +117,23 @@ func (c *cache) put(item rules.Item, e *entry) {
 	s.size += e.size()
 }
 
+// setSpelling replaces the entry with the given key, if there is one, by a copy with another shared spelling.
+func (c *cache) setSpelling(key, spelling string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	old := c.entries[key]
+	if old == nil || old.listing.Quantities.SalesLimit == nil {
+		return
+	}
+
+	e := &entry{listing: old.listing, expires: old.expires, probedAt: old.probedAt, key: key, segment: old.segment, element: old.element}
+	e.listing.SharedSpelling = spelling
+	e.used.Store(true)
+
+	c.entries[key], e.element.Value = e, e
+	e.segment.size += e.size() - old.size()
+}
+
 func (c *cache) removeLocked(e *entry) {
 	delete(c.entries, e.key)
 	e.segment.queue.Remove(e.element)

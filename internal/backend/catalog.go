@@ -293,8 +293,7 @@ func (c *Catalog) send(b batch) {
 	expires := sent.Add(response.ttl)
 	c.publish(b.currency, ready, expires)
 	if len(unprobed) > 0 {
-		c.findSpellings(b.currency, unprobed)
-		c.publish(b.currency, unprobed, expires)
+		c.probeAndPublish(b.currency, unprobed, expires)
 	}
 }
 

@@ -44,7 +44,7 @@ func (r *limitReview) checkSpellings(plain, other string) (warnings []string) {
 		return nil
 	}
 	r.aboutSpelling = fmt.Sprintf("%q and %q seem to be one product, so they share one count, but another spelling may get a count of its own; "+
-		"respond with the SKU as your shop spells it", plain, other)
+		"list an item only if the request has the shop's own spelling", plain, other)
 	return []string{r.aboutSpelling}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"cartd/cart/rules"
@@ -19,14 +20,17 @@ import (
 // reprobeAfter bounds the probes for an item, and the time until a corrected endpoint is noticed.
 const reprobeAfter = time.Minute
 
+// maxPlainSpellings is the most results of plainSpellings.
+const maxPlainSpellings = 3
+
 // plainSpellings returns the other spellings under which the sales of a canonical SKU may count, plainest first. The ledger
 // counts by the results, so they must never change.
 func plainSpellings(sku string) []string {
 	upper := rules.CanonicalSKU(stabletext.Unicode17.ToUpper(sku))
-	bare := stabletext.Unicode17.ToUpper(stabletext.Unicode17.WithoutMarks(sku))
+	bare := rules.CanonicalSKU(stabletext.Unicode17.ToUpper(stabletext.Unicode17.WithoutMarks(sku)))
 	plainest := rules.CanonicalSKU(strings.TrimLeft(bare, "0"))
 
-	spellings := slices.Compact([]string{plainest, upper}) // some databases ignore only case
+	spellings := slices.Compact([]string{plainest, bare, upper}) // many databases ignore only case, or only case and accents
 	return slices.DeleteFunc(spellings, func(other string) bool { return other == sku || other == "" })
 }
 
@@ -42,26 +46,54 @@ func (c *Catalog) recallSpelling(l *lookup) (due bool) {
 	return l.listing.ForSale && time.Since(l.probedAt) >= reprobeAfter && len(plainSpellings(l.item.SKU)) > 0
 }
 
-// findSpellings sets the shared spellings of the lookups' listings. It ends before any caller gives up, and keeps the earlier
-// results if the shop fails, because some healthy shops fail or hang for an unknown SKU.
-func (c *Catalog) findSpellings(currency string, lookups []*lookup) {
-	first := slices.MinFunc(lookups, func(a, b *lookup) int { return a.queuedAt.Compare(b.queuedAt) })
-	remaining := c.endpoint.opts.Timeout - time.Since(first.queuedAt)
-	if remaining <= 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(c.running, remaining*3/4)
-	defer cancel()
-
-	for some := range slices.Chunk(lookups, maxItems/2) { // an item has up to two plain spellings
-		found := c.probe(ctx, currency, some)
-		for _, l := range some {
-			l.probedAt = time.Now()
-			if found != nil {
-				c.setSpelling(l, currency, found)
-			}
+// probeAndPublish publishes the lookups with their shared spellings.
+//
+// Some healthy shops fail or hang for an unknown SKU, and that must refuse no sale. So the lookups get their earlier results if the
+// probe fails, or before a caller would give up. A late result still serves the next callers.
+func (c *Catalog) probeAndPublish(currency string, lookups []*lookup, expires time.Time) {
+	queuedAt := time.Now()
+	for _, l := range lookups {
+		l.probedAt = time.Now()
+		if l.queuedAt.Before(queuedAt) {
+			queuedAt = l.queuedAt
 		}
 	}
+
+	publish := sync.OnceFunc(func() { c.publish(currency, lookups, expires) })
+	remaining := c.endpoint.opts.Timeout - time.Since(queuedAt)
+	deadline := time.AfterFunc(remaining*3/4, publish)
+	found := c.findSpellings(currency, lookups)
+
+	if deadline.Stop() {
+		for l, spelling := range found {
+			l.listing.SharedSpelling = spelling
+		}
+		publish()
+		return
+	}
+
+	publish() // waits for the timer's call
+	for l, spelling := range found {
+		c.cache.setSpelling(l.key, spelling)
+	}
+}
+
+// findSpellings returns the shared spelling, which may be "", of each lookup for which the shop has responded.
+func (c *Catalog) findSpellings(currency string, lookups []*lookup) map[*lookup]string {
+	ctx, cancel := context.WithTimeout(c.running, c.endpoint.opts.Timeout)
+	defer cancel()
+
+	spellings := make(map[*lookup]string)
+	for some := range slices.Chunk(lookups, maxItems/maxPlainSpellings) {
+		listings := c.probe(ctx, currency, some)
+		if listings == nil {
+			continue
+		}
+		for _, l := range some {
+			spellings[l] = c.sharedSpelling(l, currency, listings)
+		}
+	}
+	return spellings
 }
 
 // plainItemsOf returns an item in each of its plain spellings.
@@ -102,16 +134,15 @@ func (c *Catalog) probe(ctx context.Context, currency string, lookups []*lookup)
 	return found
 }
 
-// setSpelling sets the shared spelling of a lookup's listing from the result of a probe.
-func (c *Catalog) setSpelling(l *lookup, currency string, found map[string]rules.Listing) {
-	l.listing.SharedSpelling = ""
+// sharedSpelling returns the plainest spelling under which the result of a probe has a lookup's product, or "".
+func (c *Catalog) sharedSpelling(l *lookup, currency string, found map[string]rules.Listing) string {
 	for _, item := range plainItemsOf(l.item) {
 		if isSameProduct(l.listing, found[string(appendKey(nil, currency, item))]) {
-			l.listing.SharedSpelling = item.SKU
 			c.warnOfLimits(c.limits.checkSpellings(item.SKU, l.item.SKU))
-			return
+			return item.SKU
 		}
 	}
+	return ""
 }
 
 // isSameProduct reports whether two listings have the same title and terms. It disregards the maximum quantity, because a sale

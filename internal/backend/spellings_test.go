@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"cartd/cart/hold"
 	"cartd/cart/quote"
@@ -76,12 +77,32 @@ func TestSpellingsOfOneProductShareItsLimit(t *testing.T) {
 	}
 }
 
-func TestEndpointThatIgnoresOnlyCase(t *testing.T) {
+func TestEndpointThatKeepsLeadingZeros(t *testing.T) {
+	for shared, fold := range map[string]func(string) string{
+		"0CAFÉ": strings.ToUpper,
+		"0CAFE": func(sku string) string { return strings.ReplaceAll(strings.ToUpper(sku), "É", "E") },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			limitOf := func(sku string) int { return map[string]int{shared: 2}[fold(sku)] }
+			quotes := quotesWith(t, newShop(t, sellMatching(limitOf)).catalog())
+			wantKeys(t, quotes, "0café", "sku:0café spelling:"+shared)
+			wantKeys(t, quotes, shared, "sku:"+shared)
+		})
+	}
+}
+
+func TestSlowEndpointSharesALimitToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limitOf := func(sku string) int { return map[string]int{"0CAFÉ": 2}[strings.ToUpper(sku)] }
-		quotes := quotesWith(t, newShop(t, sellMatching(limitOf)).catalog())
-		wantKeys(t, quotes, "0café", "sku:0café spelling:0CAFÉ")
-		wantKeys(t, quotes, "0CAFÉ", "sku:0CAFÉ")
+		catalog := newShop(t, func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(quote.DefaultTimeout * 2 / 3)
+			sellMatching(matchingAll)(w, r)
+		}).catalog()
+		if _, err := catalog.Fetch(t.Context(), "EUR", []rules.Item{item("shoe")}); err != nil {
+			t.Fatal(err)
+		}
+
+		synctest.Sleep(quote.DefaultTimeout)
+		wantKeys(t, quotesWith(t, catalog), "shoe", "sku:shoe spelling:SHOE")
 	})
 }
 

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"strings"
+
 	"cartd/cart/rules"
 	"cartd/internal/base/phrase"
 )
@@ -64,23 +66,38 @@ func (r *reader) checkSalesLimit(code string, it *item, limit *int64) {
 // noteWithdrawnLimit records the sales limit of a row that is not for sale, because a back end can still sell the product
 // at its own price. Such a row never causes a fault.
 func (r *reader) noteWithdrawnLimit(it *item) {
-	if r.counting || r.cell(salesLimit) == "" {
+	if r.counting {
 		return
 	}
+	if !r.layout.has(salesLimit) {
+		r.report.withdrawn = append(r.report.withdrawn, r.validSKUs(it)...)
+	}
+	if r.cell(salesLimit) == "" {
+		return
+	}
+
 	limit, ok := r.countIn(salesLimit)
 	if !ok || limit.ambiguous {
 		r.tally(salesLimit, "this is not a number of units, so a back end can sell this withdrawn product without a limit; enter one such as 1200")
 		return
 	}
+	for _, code := range r.validSKUs(it) {
+		r.withdrawnLimits.LimitSales(code, limit.units)
+	}
+}
+
+// validSKUs returns the SKUs of a row that is not for sale.
+func (r *reader) validSKUs(it *item) (codes []string) {
 	for _, written := range append([]string{it.sku}, it.moreSKUs...) {
 		code := cleanSKU(written)
 		if code == "" && r.DeriveSKU {
 			code = r.deriveSKU(it)
 		}
 		if rules.IdentifierViolation(code, rules.MaxSKU) == "" {
-			r.withdrawnLimits.LimitSales(code, limit.units)
+			codes = append(codes, strings.Clone(code)) // the cell may share a buffer with its row
 		}
 	}
+	return codes
 }
 
 // applySalesLimits adds the limits of the SKUs that have no price to the catalog. A withdrawn row does not count if its

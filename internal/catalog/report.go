@@ -38,6 +38,8 @@ type Report struct {
 	MoreWarnings int            `json:"more_warnings"`
 	Faults       []Message      `json:"faults"`
 	MoreFaults   int            `json:"more_faults"`
+
+	withdrawn []string // the SKUs of the rows that are not for sale, unless the file has a column for sales limits
 }
 
 func newReport(file string) *Report {
@@ -58,6 +60,15 @@ func newReport(file string) *Report {
 func (rep *Report) LacksLimitColumn() bool {
 	hasHeader := rep.FileType == "CSV" || rep.FileType == "XLSX"
 	return hasHeader && !slices.ContainsFunc(rep.Columns, func(c Column) bool { return c.Field == fieldKeys[salesLimit] })
+}
+
+// WithdrawnSKUs returns the canonical SKUs of the rows that are not for sale, such as drafts, if [Report.LacksLimitColumn].
+func (rep *Report) WithdrawnSKUs() map[string]bool {
+	skus := make(map[string]bool, len(rep.withdrawn))
+	for _, sku := range rep.withdrawn {
+		skus[rules.CanonicalSKU(sku)] = true
+	}
+	return skus
 }
 
 // Column says which column of the file was used for a field.

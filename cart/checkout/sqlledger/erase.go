@@ -119,18 +119,24 @@ func (l *Ledger) Attribute(ctx context.Context, customer string, guests []rules.
 	return err
 }
 
+// erasureGrace postpones the events of an erasure's cancellations. An event has the checkout as it is when it is sent, and the
+// personal data is removed only in a later step.
+const erasureGrace = time.Minute
+
 // CancelUnpaid implements [checkout.Erasures].
 func (l *Ledger) CancelUnpaid(ctx context.Context, ids []checkout.ID, now time.Time) (heads []checkout.Head, _ error) {
 	const (
 		unpaid    = "id IN @ids AND " + unindexedState + " IN ('open', 'expired') AND NOT (" + isBeingPaid + ")"
 		cancelled = "SELECT id FROM cartd_ledger_checkouts WHERE id IN @ids AND " + unindexedState + " = 'cancelled'"
 	)
-	args := withLapses(Args{"ids": list(ids), "now": millis(now)}, now)
+	args := withLapses(Args{"ids": list(ids), "now": millis(now), "later": millis(now.Add(erasureGrace))}, now)
 
 	var t Transaction
 	t.add(args, lockCheckouts)
 	l.addChange(&t, args, checkout.Cancelled, unpaid)
-	t.add(args, "DELETE FROM cartd_ledger_reservations WHERE checkout IN ("+cancelled+")")
+	t.add(args,
+		"UPDATE cartd_ledger_outbox SET due_at = @later WHERE subject IN @ids AND type = 'checkout.cancelled' AND occurred_at = @now",
+		"DELETE FROM cartd_ledger_reservations WHERE checkout IN ("+cancelled+")")
 	t.addHoldRelease(ids...)
 	found := t.add(args, selectRows+"WHERE id IN @ids")
 	if err := l.db.Run(ctx, t); err != nil {

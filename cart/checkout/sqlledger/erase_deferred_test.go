@@ -2,6 +2,7 @@ package sqlledger_test
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -88,6 +89,25 @@ func TestDeletionWaitsNoLongerThanNeeded(t *testing.T) {
 		s.deliverCompletion(delivered)
 		s.wantDeferred("for an order that the shop has", delivered, 0, false)
 		s.wantDeferred("for an erased customer", s.Reserve(ledgertest.Fresh("ann")), 0, false)
+	})
+}
+
+func TestCancellationByAnErasureIsSentAfterIt(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s := open(t)
+		o := ledgertest.Fresh("")
+		s.Open(o)
+		_, err := s.l.CancelUnpaid(t.Context(), []checkout.ID{o.Row.ID}, o.Sale.Now)
+		s.Check(err)
+
+		isSent := func(after time.Duration) bool {
+			now := o.Sale.Now.Add(after)
+			events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), 10, 10)
+			s.Check(err)
+			return slices.ContainsFunc(events, func(e sqlledger.Event) bool { return e.Type == "checkout.cancelled" })
+		}
+		s.Equal("sent during the erasure", isSent(30*time.Second), false)
+		s.Equal("sent later", isSent(time.Minute), true)
 	})
 }
 

@@ -36,8 +36,9 @@ type limitTracker struct {
 
 // lostLimit is the last limit that the file had for a SKU.
 type lostLimit struct {
-	limit  int64
-	lifted bool // the product has since been for sale without a limit
+	limit   int64
+	unclear bool // the limit may only stand in for a cell that could not be read, and so is not kept
+	lifted  bool // the product has since been for sale without a limit
 }
 
 // noteLosses records the limits of before, which may be nil, that after omits. It returns the SKUs of those that are not for sale.
@@ -51,7 +52,7 @@ func (t *limitTracker) noteLosses(before, after *rules.Catalogue) (newlyRemoved 
 			continue
 		}
 
-		t.lost[sku] = &lostLimit{limit: limit}
+		t.lost[sku] = &lostLimit{limit: limit, unclear: limit == 0 && !isForSale(before, sku)}
 		if !isForSale(after, sku) {
 			newlyRemoved = append(newlyRemoved, sku)
 		}
@@ -63,16 +64,21 @@ func (t *limitTracker) noteLosses(before, after *rules.Catalogue) (newlyRemoved 
 // whole column, as a new export does, update adds the limits of its products to the report's catalog.
 func (t *limitTracker) update(report *catalog.Report) (newlyLifted bool) {
 	after := report.Catalogue
-	lacksColumn := report.LacksLimitColumn()
+	lacksColumn := len(t.lost) > 0 && report.LacksLimitColumn()
+	var withdrawn map[string]bool
+	if lacksColumn {
+		withdrawn = report.WithdrawnSKUs()
+	}
 
 	var lifted, removed, kept []string
 	for sku, lost := range t.lost {
 		_, limited := after.SalesLimit(sku)
 		forSale := isForSale(after, sku)
+		listed := forSale || withdrawn[sku]
 		switch {
 		case limited:
 			delete(t.lost, sku)
-		case forSale && lacksColumn && !lost.lifted:
+		case lacksColumn && listed && !lost.lifted && !lost.unclear:
 			after.LimitSales(sku, lost.limit)
 			kept = append(kept, sku)
 		case forSale:
@@ -95,6 +101,10 @@ func (f *catalogFile) reviewLimits(before *rules.Catalogue, report *catalog.Repo
 	removed := f.limits.noteLosses(before, after)
 	lifted := f.limits.update(report)
 	limits := f.limits.current.Load()
+	removed = slices.DeleteFunc(removed, func(sku string) bool {
+		_, kept := after.SalesLimit(sku)
+		return kept
+	})
 
 	if lifted {
 		f.log.Warn("products have lost their sales limit, and are now sold without one; unless this is intended, restore their sales_limit",

@@ -68,6 +68,10 @@ func TestLimitsOutliveTheirColumn(t *testing.T) {
 		{exported, "SHOE", 5},
 		{strings.Replace(limited, ",2", ",", 1), "", 0},
 		{exported, "", 0},
+		{"sku,price,sales_limit,status\nSHOE,99,3,draft\nMUG,14,,active\n", "", 3},
+		{"sku,price,status\nSHOE,99,draft\nMUG,14,active\n", "SHOE", 3},
+		{"sku,price,sales_limit\nSHOE,99,2 per customer\nMUG,14,\n", "", 0},
+		{"sku,price,max_quantity\nSHOE,99,2\nMUG,14,\n", "", 0},
 		{limited, "", 2},
 		{`[{"sku":"SHOE","price":"99"},{"sku":"MUG","price":"14"}]`, "", 0}, // JSON has no header
 	} {

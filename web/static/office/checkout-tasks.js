@@ -55,6 +55,6 @@ export function ErasureWarnings(/** @type {{ checkout: Checkout, children: Compo
       <div class="callout warning">
         <p><strong>The shop has not received this paid order.</strong> After the erasure, its webhook arrives without the email and addresses.</p>
       </div>`}
-    ${checkout.payment?.state === 'pending' && html`<p class="callout warning">A payment is still pending. If it succeeds, its order will have no address.</p>`}
+    ${checkout.payment?.state === 'pending' && html`<p class="callout warning">A payment is still pending. If it cannot be canceled and succeeds, its order will have no address.</p>`}
     ${(tasks || error) && children}`;
 }

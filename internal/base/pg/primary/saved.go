@@ -34,10 +34,11 @@ func (saved savedChoice) excludes(s server, servers []server) bool {
 		return false
 	}
 
-	// If the host now has a standby or another server, the operators have given up that timeline while this node was away.
+	// If the host now has another primary, the operators have given up that timeline while this node was away. A standby shows
+	// nothing, because a failover tool may start the same server as one before it promotes it again.
 	return slices.ContainsFunc(servers, func(other server) bool {
 		hasTimeline := other.system == saved.System && other.timeline >= saved.Timeline
-		return other.host == saved.Host && (other.err != nil || hasTimeline)
+		return other.host == saved.Host && (other.err != nil || other.standby || hasTimeline)
 	})
 }
 

@@ -26,7 +26,7 @@ func TestStartWithASavedChoice(t *testing.T) {
 		"another failover":              {[]server{old, down("b"), up("c", 3, 2)}, "c"},
 		"a restore at the same host":    {[]server{down("a"), up("b", 1, 1)}, "b"},
 		"a restore behind its proxy":    {[]server{down("b"), up("proxy", 1, 1)}, "proxy"},
-		"it was rebuilt as a standby":   {[]server{old, {host: "b", standby: true}}, "a"},
+		"it restarts as a standby":      {[]server{old, {host: "b", standby: true}}, ""},
 		"its host has another database": {[]server{old, otherSystem}, "a"},
 	} {
 		best, _ := election{system: 1, saved: saved, servers: test.servers}.winner()
