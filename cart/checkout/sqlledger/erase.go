@@ -18,6 +18,9 @@ const (
 	// isEndedWatch hides its IS NULL from PostgreSQL. Without statistics, the planner takes that for selective, and reads
 	// all watches.
 	isEndedWatch = "CASE WHEN due_at IS NULL THEN TRUE ELSE FALSE END"
+	// watchesPending is true for the live watch of an attempt that has not failed.
+	watchesPending = "due_at IS NOT NULL AND " +
+		"attempt > (SELECT failed FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_watches.checkout)"
 )
 
 // unsoldPolicy says what an erasure does with the uncompleted checkouts of guests.
@@ -41,8 +44,8 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 		// A live watch keeps its reference, so that a late payment is refunded.
 		"DELETE FROM "+watchesTable+" WHERE checkout IN ("+unsold+") AND "+isEndedWatch,
 		updateWatch+"erased = TRUE WHERE checkout IN ("+unsold+")",
-		// The next check cancels a pending payment. Only live watches have a hash, so a repeated erasure causes no check.
-		updateWatch+"fields_hash = '', due_at = CASE WHEN due_at IS NULL THEN NULL ELSE started_at END "+
+		// A pending payment is checked at once, which cancels it. A repeated erasure finds no hash, and causes no check.
+		updateWatch+"fields_hash = '', due_at = CASE WHEN "+watchesPending+" THEN started_at ELSE due_at END "+
 			"WHERE fields_hash <> '' AND checkout IN ("+allErasedIDs+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
