@@ -55,7 +55,13 @@ func TestUpgradeRollbackLedgerFiles(t *testing.T) {
 				a := s.node().Must("GET", sold.path(), "", s.BackEnd...)
 				return a.Status == http.StatusOK && harness.Decode[client.Checkout](t, a).State == client.CheckoutStateCompleted
 			})
-			s.awaitErased(deleted, client.CheckoutStateOpen)
+			if queuesErasures {
+				s.awaitErased(deleted, client.CheckoutStateOpen)
+				continue
+			}
+
+			s.cancel(deleted)
+			s.awaitErased(deleted, client.CheckoutStateCancelled)
 		}
 	})
 }
@@ -81,6 +87,7 @@ func TestUpgradeRollbackQueuedDeletion(t *testing.T) {
 
 				database.Restart(t)
 				s.nodes = d.run(step.to)
+				s.cancel(p)
 				harness.Await(t, "the checkout has lost its email", func() bool { return s.checkout(p).Email == nil })
 			})
 		}

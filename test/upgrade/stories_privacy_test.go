@@ -62,13 +62,16 @@ func (s *shop) guestIsErasedByEmail() func() {
 			return len(export.Carts) == want && len(export.Checkouts) == want
 		})
 	}
-	erase := sync.OnceFunc(func() {
+	erase := sync.OnceValue(func() client.CheckoutState {
 		awaitExport("the cart and the checkout", 1)
 		s.succeed("DELETE", path, "", s.Office...)
+		if s.node().Cmd.Path != currentProgram(s.t) {
+			return client.CheckoutStateOpen // release 0.12.0 cancels nothing
+		}
+		return client.CheckoutStateCancelled
 	})
 	return func() {
-		erase()
-		s.awaitErased(p, client.CheckoutStateOpen)
+		s.awaitErased(p, erase())
 		awaitExport("nothing", 0)
 	}
 }

@@ -307,7 +307,7 @@ func (s *shop) guestDeletesWhilePaymentFails() func() {
 	s.deleteCartEarly(p)
 	giveUp := sync.OnceFunc(func() {
 		s.failAttempt(p, 1)
-		s.succeed("POST", p.path()+"/cancel", "", s.BackEnd...) // the erasure waits while another attempt can start
+		s.cancel(p)
 	})
 	return func() {
 		giveUp()
@@ -447,6 +447,12 @@ func (s *shop) payOnSecondAttempt(p purchase) {
 	s.complete(p, 2)
 }
 
+// cancel cancels the purchase's checkout. The deletion of a cart waits for a checkout that can still be paid.
+func (s *shop) cancel(p purchase) {
+	s.t.Helper()
+	s.succeed("POST", p.path()+"/cancel", "", s.BackEnd...)
+}
+
 // deleteCart deletes the purchase's cart as its guest.
 func (s *shop) deleteCart(n *harness.Process, p purchase) {
 	s.t.Helper()
@@ -461,8 +467,9 @@ func (s *shop) deleteCartEarly(p purchase) {
 	s.deleteCart(n, p)
 	// A node sends its deletions to the ledger in order, so the erasure of a later one shows that it has sent p's.
 	later := s.open(n.Guest("EUR"), s.BackEnd)
+	s.cancel(later)
 	s.deleteCart(n, later)
-	s.awaitErased(later, client.CheckoutStateOpen)
+	s.awaitErased(later, client.CheckoutStateCancelled)
 	if c := s.checkout(p); !hasPersonalData(c) {
 		s.t.Errorf("the checkout is %+v, want its erasure deferred", c)
 	}
