@@ -23,6 +23,8 @@ const (
 	urgentRate  = 200             // adds per second with the database's durability, beside the others
 
 	trackCommits = "track_commit_timestamp=on"
+	// The first autovacuum comes a minute after the server's start. It would always spoil the p99 of the same measurement.
+	noAutovacuum = "autovacuum=off"
 )
 
 // windowRates are in adds per second.
@@ -49,7 +51,7 @@ func measureFarWindows(b *testing.B, res *results) {
 }
 
 func measureLocalWindow(b *testing.B, res *results, of build) {
-	server := pgtest.Start(b, trackCommits)
+	server := pgtest.Start(b, trackCommits, noAutovacuum)
 	s := startRegionOn(b, of.program, server, server.URL)
 	defer s.kill(b)
 
