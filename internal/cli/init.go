@@ -73,7 +73,9 @@ func initCommand(environ []string) *cobra.Command {
 	f.BoolVar(&p.InPlace, "in-place", false, "for nodes on this machine without the packages: use the files in DIR instead of in /etc/cartd")
 	f.StringArrayVar(&p.AddTo, "add-to", nil,
 		"directory with the cartd.env and keys of an existing region, such as a copy of a node's /etc/cartd; repeat it for each region")
-	for _, name := range []string{"nodes", "region", "secrets-from", "in-place", "add-to"} {
+	f.BoolVar(&p.NoCheckout, "no-checkout", false,
+		"with --add-to, for a shop that has its own checkout: the regions get no ledger, so they share no database")
+	for _, name := range []string{"nodes", "region", "secrets-from", "in-place", "add-to", "no-checkout"} {
 		program.NoVariable(f.Lookup(name))
 	}
 	shop.flags(f)
@@ -95,6 +97,8 @@ func checkPlan(p setup.Plan, given func(flag string) bool) error {
 		return errors.New("a region needs --nodes, such as 10.0.0.7,10.0.0.8,10.0.0.9")
 	case given("add-to") && given("secrets-from"):
 		return errors.New("--add-to contradicts --secrets-from, because it takes the secrets of the existing region")
+	case p.NoCheckout && !given("add-to"):
+		return errors.New("--no-checkout needs --add-to; a single region needs no setting to do without checkouts")
 	case given("add-to") && !given("region"):
 		return errors.New("--add-to needs --region, the name of the new region")
 	case region && !given(databaseURLFlag):

@@ -147,6 +147,7 @@ func TestInitRefusesARegionThatDoesNotFit(t *testing.T) {
 		"name a copy of a node's":    {"--add-to", standalone},
 		"customer.key":               {"--add-to", incomplete},
 		"all regions are a rehears":  {"--add-to", rehearsal},
+		"needs --add-to":             {"--no-checkout"},
 		"--shop contradicts":         {"--add-to", eu, "--shop", "https://shop.example"},
 		"set both --proxy":           {"--add-to", eu, "--url", "https://carts.shop.example"},
 		"contradicts --secrets-from": {"--add-to", eu, "--secrets-from", eu},
@@ -160,6 +161,76 @@ func TestInitRefusesARegionThatDoesNotFit(t *testing.T) {
 		code, _, got := cartd(t, append([]string{"init", dir, "--region", "us", "--database-url", usDatabase}, args...)...)
 		if code == 0 || !strings.Contains(got, want) || strings.Contains(got, "hunter2") || len(filesIn(t, dir)) > 0 {
 			t.Errorf("got exit code %d and %q, want %q and no file", code, got, want)
+		}
+	}
+}
+
+// withoutShop returns the arguments of a region that has no webhook.
+func withoutShop(args []string) []string {
+	return slices.Clip(args[:slices.IndexFunc(args, func(arg string) bool { return arg == "--proxy" || arg == "--shop" })])
+}
+
+func TestInitAddsRegionsWithoutALedger(t *testing.T) {
+	for name, test := range map[string]struct {
+		file, setting string // added to the settings of eu
+		args          []string
+	}{
+		"by choice":            {"cartd.env", "", []string{"--no-checkout"}},
+		"already listening":    {"cartd.env", "CARTD_WAN_LISTEN=:7948\n#CARTD_LEDGER_URL=" + usDatabase, nil},
+		"listening by its own": {"node.env", "CARTD_WAN_LISTEN=:7948", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			euEtc, eu := initEU(t, withoutShop(euMachines)...)
+			mustWrite(t, filepath.Join(euEtc, test.file), eu["etc/"+test.file]+test.setting)
+			args := []string{"--region", "us", "--nodes", "10.1.0.7", "--database-url", usDatabase, "--add-to", euEtc}
+			us, report := mustInit(t, t.TempDir(), append(args, test.args...)...)
+			if !strings.Contains(report, "no ledger") {
+				t.Errorf("the output does not say that there is no ledger: %s", report)
+			}
+
+			mustWrite(t, filepath.Join(euEtc, "cartd.env"), us["region-eu.env"])
+			ap, _ := mustInit(t, t.TempDir(), "--region", "ap", "--nodes", "10.2.0.7", "--database-url", "postgres://db.ap.internal/cartd", "--add-to", euEtc)
+			for _, settings := range []string{us["region-eu.env"], us["etc/cartd.env"], ap["region-eu.env"], ap["etc/cartd.env"]} {
+				if c := configOf(t, euEtc, settings+eu["10.0.0.7/node.env"]); c.HasLedger() {
+					t.Errorf("%s has a ledger", c.Cluster.Region)
+				}
+			}
+		})
+	}
+}
+
+func TestInitRehearsesRegionsWithoutALedger(t *testing.T) {
+	euEtc, eu := initEU(t, withoutShop(euRehearsal)...)
+	args := []string{"--in-place", "--region", "us", "--nodes", "127.0.0.1:8180", "--database-url", usDatabase, "--add-to", euEtc}
+	chosen, _ := mustInit(t, t.TempDir(), append(args, "--no-checkout")...)
+	mustWrite(t, filepath.Join(euEtc, "cartd.env"), strings.Replace(eu["etc/cartd.env"], "CARTD_LEDGER_URL", "#CARTD_LEDGER_URL", 1))
+	edited, _ := mustInit(t, t.TempDir(), args...)
+
+	for _, settings := range []string{chosen["region-eu.env"], chosen["etc/cartd.env"], edited["region-eu.env"], edited["etc/cartd.env"]} {
+		if c := configOf(t, euEtc, settings+eu["127.0.0.1_8080/node.env"]); c.HasLedger() {
+			t.Errorf("%s has a ledger", c.Cluster.Region)
+		}
+	}
+}
+
+func TestInitKeepsALedgerThatIsInUse(t *testing.T) {
+	euEtc, eu := initEU(t, withoutShop(euMachines)...)
+	args := []string{"--region", "us", "--nodes", "10.1.0.7", "--database-url", usDatabase, "--add-to", euEtc}
+	us, _ := mustInit(t, t.TempDir(), args...)
+	if got := configOf(t, euEtc, us["etc/cartd.env"]+us["10.1.0.7/node.env"]).Checkout.LedgerURL; got != euDatabase {
+		t.Errorf("us has the ledger %q, want the database of eu", got)
+	}
+
+	for _, test := range []struct{ settings, want string }{
+		{us["region-eu.env"], "contradicts CARTD_LEDGER_URL"},
+		{eu["etc/cartd.env"] + "CARTD_LEDGER_URL=postgres://ledger.internal/cartd", "contradicts CARTD_LEDGER_URL"},
+		{eu["etc/cartd.env"] + "CARTD_WEBHOOK_URL=https://shop.example/hook", "contradicts CARTD_WEBHOOK_URL"},
+	} {
+		mustWrite(t, filepath.Join(euEtc, "cartd.env"), test.settings)
+		dir := t.TempDir()
+		code, _, got := cartd(t, append([]string{"init", dir, "--no-checkout"}, args...)...)
+		if code == 0 || !strings.Contains(got, test.want) || len(filesIn(t, dir)) > 0 {
+			t.Errorf("got exit code %d and %q, want %q and no file", code, got, test.want)
 		}
 	}
 }

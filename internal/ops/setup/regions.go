@@ -18,7 +18,6 @@ import (
 const (
 	regionSetting    = "CARTD_REGION"
 	databaseSetting  = "CARTD_DATABASE_URL"
-	ledgerSetting    = "CARTD_LEDGER_URL"
 	joinSetting      = "CARTD_JOIN"
 	wanListenSetting = "CARTD_WAN_LISTEN"
 	joinWANSetting   = "CARTD_JOIN_WAN"
@@ -36,25 +35,7 @@ type otherRegion struct {
 	settings settingsText
 	name     string
 	nodes    []string // as in Plan.Nodes
-}
-
-// ledger returns the setting that has the ledger's URL, and the one that gives the same to every region.
-func (r *otherRegion) ledger() (from, to string) {
-	for _, name := range []string{ledgerSetting, databaseSetting} {
-		switch {
-		case r.settings.value(name) != "":
-			return name, ledgerSetting
-		case r.settings.value(name+inFile) != "":
-			return name + inFile, ledgerSetting + inFile
-		}
-	}
-	return ledgerSetting, ledgerSetting
-}
-
-// ledgerURL returns the ledger's URL or the name of its file, or "".
-func (r *otherRegion) ledgerURL() string {
-	from, _ := r.ledger()
-	return r.settings.value(from)
+	ledger   ledger   // the one that it shares with the new region
 }
 
 func (r *otherRegion) updatedFile() string { return "region-" + r.name + ".env" }
@@ -103,7 +84,9 @@ func (p Plan) readRegion(dir string) (*otherRegion, error) {
 		}
 		r.nodes = append(r.nodes, node)
 	}
-	return r, nil
+
+	r.ledger, err = p.ledgerOf(r)
+	return r, err
 }
 
 // nodeOf returns the node that has the given gossip address, in the form of Plan.Nodes.
@@ -126,7 +109,6 @@ func (p Plan) nodeOf(seed string) (string, error) {
 
 // checkFit returns an error if r cannot form a shop with the new region and the others. No error has a URL, which may have a password.
 func (p Plan) checkFit(r *otherRegion, others []*otherRegion) error {
-	ledger := r.ledgerURL()
 	named := func(other *otherRegion) bool { return other.name == r.name }
 	isNew := func(node string) bool { return slices.Contains(p.Nodes, node) }
 	database := settingsText(databaseSetting + "=" + quote(p.DatabaseURL)).value(databaseSetting)
@@ -136,13 +118,11 @@ func (p Plan) checkFit(r *otherRegion, others []*otherRegion) error {
 		return fmt.Errorf("that region is named %s too; give the new one another --region", r.name)
 	case slices.ContainsFunc(others, named):
 		return fmt.Errorf("the region %s is named twice", r.name)
-	case ledger == "":
-		return fmt.Errorf("the region has no ledger that another could share; set %s or %s in its %s", databaseSetting, ledgerSetting, settingsFile)
 	case database == r.settings.value(databaseSetting):
 		return fmt.Errorf("the new region has the database of %s; set %s to a database of its own", r.name, databaseSetting)
 	case slices.ContainsFunc(r.nodes, isNew):
 		return fmt.Errorf("--nodes has a node of %s; list only those of the new region", r.name)
-	case len(others) > 0 && ledger != others[0].ledgerURL():
+	case len(others) > 0 && r.ledger.value() != others[0].ledger.value():
 		return fmt.Errorf("the ledger's URL differs from that of %s; give all regions the same %s first", others[0].name, ledgerSetting)
 	}
 	return nil
@@ -171,8 +151,7 @@ func (p Plan) joining(settings settingsText, first *otherRegion, addresses []str
 	addresses = slices.Compact(slices.Sorted(slices.Values(addresses)))
 	settings = settings.with(joinWANSetting, quote(strings.Join(addresses, ",")), "Nodes of the other regions.")
 
-	from, to := first.ledger()
-	return settings.with(to, first.settings.raw(from), "The database of sales, which all regions share.")
+	return first.ledger.applyTo(settings)
 }
 
 // addedRegionFiles returns the settings and keys of the new region, and the updated settings of the others.
@@ -237,6 +216,10 @@ func readUpTo(name string, limit int64) (string, error) {
 // addedRegionSteps returns the commands that update the other regions, and then start the new one.
 func (p Plan) addedRegionSteps(others []*otherRegion) string {
 	var b strings.Builder
+	if others[0].ledger.isAbsent() {
+		b.WriteString(withoutLedgerNote)
+	}
+
 	for _, r := range others {
 		updated := quote(filepath.Join(p.Dir, r.updatedFile()))
 		fmt.Fprintf(&b, "\nFirst give %s its new settings. If it is running, restart its nodes one at a time:\n", r.name)

@@ -49,6 +49,8 @@ type Plan struct {
 	// AddTo has the directories with the settings and keys of the shop's other regions. The new region then takes the settings of the
 	// first, and Shop describes only its proxy.
 	AddTo []string
+	// NoCheckout leaves the regions of AddTo, and the new one, without a ledger.
+	NoCheckout bool
 }
 
 // file is a file to write. Its name is relative to Plan.Dir.

@@ -77,7 +77,7 @@ CARTD_JOIN=%s
 `, nodeFile, p.Region, p.installed(clusterKeysFile), quote(p.addresses(gossipListener)))
 	}
 	if p.isRehearsal() { // its nodes listen for other regions from the start, so the ledger has no default
-		fmt.Fprintf(&b, "# The database of sales, which all regions share.\nCARTD_LEDGER_URL=%s\n\n", quote(p.DatabaseURL))
+		fmt.Fprintf(&b, "# %s\n%s=%s\n\n", ledgerComment, ledgerSetting, quote(p.DatabaseURL))
 	}
 	b.WriteString(`# Do not serve the fictional shop at /.
 CARTD_SHOP_PAGE=false
