@@ -3,6 +3,7 @@ package shop
 import (
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -71,6 +72,14 @@ func newCookies(w http.ResponseWriter, r *http.Request, given http.Cookie, curre
 		template.Name = "__Host-" + strings.TrimPrefix(given.Name, "__Host-")
 	}
 	return cookies{request: r, response: w.Header(), template: template, currency: currency}
+}
+
+// checkTemplate returns an error if net/http would drop the cookies or one of their attributes, which it does without an error.
+func (c cookies) checkTemplate() error {
+	if err := c.template.Valid(); err != nil {
+		return fmt.Errorf("shop: cannot give the guest a cart; correct Storefront.Cookie: %w", err)
+	}
+	return nil
 }
 
 var (

@@ -2,7 +2,6 @@ package shop
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -93,8 +92,8 @@ func (s *Shopper) readGuest(ctx context.Context, g guest) (*ownCart, error) {
 
 // createGuest creates a guest cart and sets its cookie. origin is the idempotency key of the command that triggered the creation.
 func (s *Shopper) createGuest(ctx context.Context, origin string) (*ownCart, error) {
-	if err := s.cookies.template.Valid(); err != nil { // net/http would drop the cookie or its attribute without an error
-		return nil, fmt.Errorf("shop: cannot give the guest a cart; correct Storefront.Cookie: %w", err)
+	if err := s.cookies.checkTemplate(); err != nil {
+		return nil, err
 	}
 	created, err := s.store.backEnd.ForGuest("").CreateCart(ctx, client.CartCreate{Currency: s.store.currency})
 	if err != nil {
