@@ -156,7 +156,7 @@ func (s *Server) applyOperations(w http.ResponseWriter, r *http.Request, cartID 
 		s.fail(w, r, err)
 		return
 	}
-	c.body = appendResults(c.body[:0], &c.view, operations, result.Steps)
+	c.body = appendResults(c.body[:0], &c.view, operations, &result)
 	out := c.rendering(s.service)
 	out.write(w, r, http.StatusOK, result.Reached)
 }

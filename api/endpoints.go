@@ -32,6 +32,7 @@ const (
 	customerRoute    = "/v1/customers/{customer_id}"
 	linkRoute        = customerRoute + "/merge"
 	guestsRoute      = "/v1/guests"
+	changesRoute     = "/v1/changes"
 	openRoute        = cartRoute + "/checkout"
 	checkoutsRoute   = "/v1/checkouts"
 	checkoutRoute    = checkoutsRoute + "/{checkout_id}"
@@ -190,6 +191,10 @@ var endpoints = []endpoint{
 	{
 		method: "GET", pattern: cartsRoute, handle: asList((*Server).listCarts),
 		audience: staff, since: wire.Base,
+	},
+	{
+		method: "GET", pattern: changesRoute, handle: asList((*Server).listChanges),
+		audience: staff, since: wire.Changes,
 	},
 	{
 		method: "GET", pattern: explanationRoute, handle: withParam("cart_id", (*Server).explainCart),

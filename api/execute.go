@@ -22,7 +22,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 		s.fail(w, r, err)
 		return
 	}
-	c.body = appendCart(c.body[:0], &c.view, nil)
+	c.body = appendWritten(c.body[:0], &c.view, &result)
 	out := c.rendering(s.service)
 	out.write(w, r, http.StatusOK, result.Reached)
 }
@@ -36,7 +36,7 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 		s.fail(w, r, err)
 		return
 	}
-	c.body = appendCart(c.body[:0], &c.view, nil)
+	c.body = appendWritten(c.body[:0], &c.view, &result)
 	out := c.rendering(s.service)
 	out.write(w, r, http.StatusOK, result.Reached)
 }

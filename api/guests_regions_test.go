@@ -44,6 +44,7 @@ func TestRequestsNameUnsearchedRegions(t *testing.T) {
 				erasure,
 				m.do("GET", cartsRoute+"?email=zoe@shop.example", "", m.admin...).want(200),
 				m.do("GET", cartsRoute, "", m.admin...).want(200),
+				m.do("GET", changesRoute, "", m.admin...).want(200),
 				m.do("GET", zoe, "", m.admin...).want(200),
 				m.link("old", "new").want(200),
 			} {

@@ -34,6 +34,17 @@ func appendCart(b []byte, v *rules.View, token *rules.Token) []byte {
 	return append(appendCartFields(append(b, '{'), v, token, cart.StageActive), '}')
 }
 
+// appendWritten appends the JSON of the cart that a write has returned.
+func appendWritten(b []byte, v *rules.View, result *cart.Result) []byte {
+	if result.MergedInto == (rules.ID{}) {
+		return appendCart(b, v, nil)
+	}
+
+	b = appendCartFields(append(b, '{'), v, nil, cart.StageMerged)
+	b = appendID(append(b, `,"merged_into":`...), result.MergedInto)
+	return append(b, '}')
+}
+
 func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.Stage) []byte {
 	b = appendCartHead(b, v, token, stage)
 	b = append(b, `,"line_items":[`...)
@@ -151,9 +162,10 @@ func appendAddress(b []byte, a rules.Address) []byte {
 }
 
 // appendResults appends the JSON response to a batch of operations.
-func appendResults(b []byte, v *rules.View, operations []operation, results []rules.StepResult) []byte {
+func appendResults(b []byte, v *rules.View, operations []operation, result *cart.Result) []byte {
+	results := result.Steps
 	b = append(b, `{"cart":`...)
-	b = appendCart(b, v, nil)
+	b = appendWritten(b, v, result)
 	b = append(b, `,"results":[`...)
 	for i, o := range operations {
 		if i > 0 {

@@ -112,7 +112,8 @@ paths:
         Returns a page of carts, least recently updated first. The results come from the region's database, which can
         lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
         appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-        list may lack those regions' changes.
+        list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+        misses erasures, new prices, and the changes that another region delivers late.
 
         A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 
@@ -162,6 +163,71 @@ paths:
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/changes:
+    get:
+      operationId: ListChanges
+      tags: [carts]
+      summary: Follow all carts
+      description: |
+        Returns the carts that have changed since the cursor, in their latest saved state, and the IDs of erased carts. Without
+        a cursor, the feed begins with a *pass* over all stored carts. `ChangeList` says how to keep a copy with the pages.
+
+        No change and no erasure is missed. If the cursor cannot be continued, a new pass begins, and `restarted` is `true`. A
+        cart can arrive more than once, and intermediate states are skipped. Expiry is not reported, so delete a copy at its
+        `expires_at`.
+
+        Send all requests to one region; any of its nodes continues any cursor. If the response has `Cart-Unsearched-Regions`,
+        those regions' changes arrive on later pages.
+
+        Requires an API key with the `support` or `admin` scope.
+      security:
+        - APIKey: []
+      parameters:
+        - name: cursor
+          in: query
+          description: |
+            The `next_cursor` of the previous page. It usually has a few hundred characters, and at most 22,000. A damaged
+            cursor returns 400.
+          schema: {type: string}
+          example: AUTPWZKv4Wfy_____________________wAAAAAAAAAA70bbN1HY6ZlEz1mSr-Fn8gAAAAAAAAAAW05mSTnUOTM
+        - $ref: '#/components/parameters/PageLimit'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: A page of changes. It can be short or empty although `more` is `true`.
+          headers:
+            Cart-Unsearched-Regions: {$ref: '#/components/headers/CartUnsearchedRegions'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ChangeList'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409':
+          description: |
+            `feed-unsupported`: the deployment keeps no log of all changes, because a cluster runs on SQLite, or a node has
+            `--full-index`. `detail` has the remedy. A retry does not help until an operator has applied it.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/problem+json:
+              schema: {$ref: '#/components/schemas/Problem'}
+              example:
+                type: /problems/feed-unsupported
+                title: Feed not supported
+                status: 409
+                detail: This node keeps no change log, because it runs with --full-index; restart it without that flag.
+                instance: /v1/changes
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -361,6 +427,11 @@ paths:
       summary: Remove all line items
       description: |
         Removes all units that the client has seen from every line. Units that were added concurrently remain.
+
+        A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+        logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+        an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+        batch of only `remove` and `clear`.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -3177,7 +3248,7 @@ components:
           minimum: 0
 
     CartState:
-      description: The state of a cart. Only back office endpoints return carts that are not `active`.
+      description: The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
       type: string
       enum: [active, merged, expired]
 
@@ -3552,6 +3623,37 @@ components:
           type: array
           items: {$ref: '#/components/schemas/Cart'}
         next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
+
+    ChangeList:
+      description: |
+        A page of the feed of changed carts. To keep a copy of all carts, apply each page in this order:
+
+        1. If `restarted` is `true`, or you sent no cursor, mark all your copies as stale.
+        2. Replace your copies of `carts`, and delete those of `erased`. Remove the mark from `carts` and `unreadable`.
+        3. If `pass_ended` is `true`, delete the copies that are still stale.
+        4. Delete the copies that are past their `expires_at`.
+        5. Store `next_cursor`. Unless `more` is `true`, pause before the next request.
+      type: object
+      required: [carts, erased, unreadable, next_cursor, more, restarted, pass_ended]
+      properties:
+        carts:
+          description: The changed carts, each at most once. A merged cart keeps its lines, so count only those of `active` carts.
+          type: array
+          items: {$ref: '#/components/schemas/Cart'}
+        erased:
+          description: The IDs of erased carts. Every pass repeats them. Some of them never were carts.
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        unreadable:
+          description: |
+            The IDs of carts that are damaged, or that a later release has written. Your copies of them may be out of date. Each
+            arrives again with its next saved change, which includes a repair.
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        next_cursor: {description: The `cursor` for the next request., type: string}
+        more: {description: Whether further changes may be available at once., type: boolean}
+        restarted: {description: 'Whether the cursor could not be continued, so that a new pass begins with this page.', type: boolean}
+        pass_ended: {description: Whether this is the last page of a pass., type: boolean}
 
     Obstacles:
       description: What stands in the way of ordering a cart. Nothing does if no message is an `error`.
@@ -4751,6 +4853,7 @@ components:
         - /problems/customer-erased
         - /problems/customers-unavailable
         - /problems/erasure-incomplete
+        - /problems/feed-unsupported
         - /problems/forbidden
         - /problems/hold-unavailable
         - /problems/idempotency-key-reused

@@ -79,6 +79,7 @@ var kindOf = map[rules.Reason]problemKind{
 	rules.CustomerErased:       {"customer-erased", http.StatusGone, "Customer erased"},
 	rules.CustomersUnavailable: {"customers-unavailable", http.StatusServiceUnavailable, "Customer carts unavailable"},
 	rules.UpgradePending:       upgradePending,
+	rules.FeedUnsupported:      {"feed-unsupported", http.StatusConflict, "Feed not supported"},
 
 	checkout.NotFound:    {"checkout-not-found", http.StatusNotFound, "Checkout not found"},
 	checkout.Conflict:    {"checkout-conflict", http.StatusConflict, "Checkout conflict"},

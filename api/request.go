@@ -13,7 +13,7 @@ import (
 // check a back end's token.
 func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (cart.Request, error) {
 	id, _ := rules.ParseID(cartID) // a malformed ID becomes zero and is handled like an unknown ID
-	q := cart.Request{Cart: id, Access: callerOf(w).access()}
+	q := cart.Request{Cart: id, Access: callerOf(w).access(), FromBackEnd: !namesShopper(r)}
 	if _, _, err := singleHeader(r, "Cart-Token"); err != nil {
 		return q, err
 	}

@@ -23,6 +23,7 @@ type Request struct {
 	Key         string           // the idempotency key, scoped to the cart; optional
 	Durability  store.Durability // to reach before the request is acknowledged
 	Steps       []rules.Step
+	FromBackEnd bool // a trusted caller acts for itself, and not for a shopper, who would have to learn of a merge
 }
 
 // commands returns the part of q that package rules needs.
@@ -39,6 +40,8 @@ type Result struct {
 	Steps    []rules.StepResult
 	Replayed bool // every step had already been executed
 	Reached  store.Reached
+
+	MergedInto rules.ID // zero unless a back end has removed from a merged cart
 }
 
 // Execute applies a request, and returns when its effect is durable or it has been rejected.
@@ -47,6 +50,9 @@ type Result struct {
 // it counts once.
 func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 	result, err := s.execute(ctx, q)
+	if err != nil && q.appliesAfterMerge() && errors.Is(err, &rules.Error{Reason: rules.Merged}) {
+		result, err = s.executeMerged(ctx, *q)
+	}
 	s.countWrite(result.Reached, err)
 	return result, err
 }

@@ -15,6 +15,16 @@ func (b *BackEnd) ListCarts(ctx context.Context, params *ListCartsParams, editor
 	return fetch[CartList](ctx, b, call{http.MethodGet, r.URL.RequestURI(), nil, nil, editors})
 }
 
+// ListChanges returns the next page of the feed of changed carts, with up to 200 carts. cursor is the NextCursor of the previous page, or
+// empty to begin with a pass over all carts. [ChangeList] says how to apply a page. To learn of regions whose changes are
+// delayed, pass [ReportTo].
+//
+// If the deployment has no feed, the error is [ProblemFeedUnsupported].
+func (b *BackEnd) ListChanges(ctx context.Context, cursor string, editors ...RequestEditorFn) (*ChangeList, error) {
+	path := "/v1/changes" + query(map[string]any{"cursor": cursor, "limit": 200})
+	return fetch[ChangeList](ctx, b, call{http.MethodGet, path, nil, nil, editors})
+}
+
 // ListCheckouts returns a page of checkouts. A page can be short, so continue until NextCursor is nil.
 func (b *BackEnd) ListCheckouts(ctx context.Context, params *ListCheckoutsParams, editors ...RequestEditorFn) (*CheckoutList, error) {
 	r, err := NewListCheckoutsRequest("/", params)

@@ -230,9 +230,26 @@ func TestBackEndHasEveryOperation(t *testing.T) {
 		sent = nil
 		callWithSamples(t.Context(), value)
 		callWithSamples(t.Context(), own)
+		if name == "ListChanges" { // only the BackEnd takes the cursor as an argument
+			sent[0] += "?cursor=EUR&limit=200"
+		}
 		if len(sent) != 2 || sent[0] != sent[1] {
 			t.Errorf("%s: the two clients sent %q", name, sent)
 		}
+	}
+}
+
+func TestUnsupportedFeedIsNotRetried(t *testing.T) {
+	requests := 0
+	backEnd := check(client.NewBackEnd("http://a.test,http://b.test", "key"))
+	backEnd.HTTP = inProcess{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests++
+		w.WriteHeader(http.StatusConflict)
+		w.Write([]byte(`{"type":"/problems/feed-unsupported","status":409}`))
+	})}
+
+	if _, err := backEnd.ListChanges(t.Context(), ""); client.ProblemTypeOf(err) != client.ProblemFeedUnsupported || requests != 1 {
+		t.Errorf("got %v after %d requests", err, requests)
 	}
 }
 

@@ -251,7 +251,7 @@ type Cart struct {
 	// ShippingOption The `id` of the shipping option that the shopper chose.
 	ShippingOption *string `json:"shipping_option,omitempty"`
 
-	// State The state of a cart. Only back office endpoints return carts that are not `active`.
+	// State The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
 	State CartState `json:"state"`
 
 	// Subtotal The sum of the line subtotals, excluding lines without a price.
@@ -331,8 +331,39 @@ type CartPatch struct {
 	ShippingOption *string `json:"shipping_option,omitempty"`
 }
 
-// CartState The state of a cart. Only back office endpoints return carts that are not `active`.
+// CartState The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
 type CartState string
+
+// ChangeList A page of the feed of changed carts. To keep a copy of all carts, apply each page in this order:
+//
+// 1. If `restarted` is `true`, or you sent no cursor, mark all your copies as stale.
+// 2. Replace your copies of `carts`, and delete those of `erased`. Remove the mark from `carts` and `unreadable`.
+// 3. If `pass_ended` is `true`, delete the copies that are still stale.
+// 4. Delete the copies that are past their `expires_at`.
+// 5. Store `next_cursor`. Unless `more` is `true`, pause before the next request.
+type ChangeList struct {
+	// Carts The changed carts, each at most once. A merged cart keeps its lines, so count only those of `active` carts.
+	Carts []Cart `json:"carts"`
+
+	// Erased The IDs of erased carts. Every pass repeats them. Some of them never were carts.
+	Erased []string `json:"erased"`
+
+	// More Whether further changes may be available at once.
+	More bool `json:"more"`
+
+	// NextCursor The `cursor` for the next request.
+	NextCursor string `json:"next_cursor"`
+
+	// PassEnded Whether this is the last page of a pass.
+	PassEnded bool `json:"pass_ended"`
+
+	// Restarted Whether the cursor could not be continued, so that a new pass begins with this page.
+	Restarted bool `json:"restarted"`
+
+	// Unreadable The IDs of carts that are damaged, or that a later release has written. Your copies of them may be out of date. Each
+	// arrives again with its next saved change, which includes a repair.
+	Unreadable []string `json:"unreadable"`
+}
 
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
@@ -519,7 +550,7 @@ type CreatedCart struct {
 	// ShippingOption The `id` of the shipping option that the shopper chose.
 	ShippingOption *string `json:"shipping_option,omitempty"`
 
-	// State The state of a cart. Only back office endpoints return carts that are not `active`.
+	// State The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
 	State CartState `json:"state"`
 
 	// Subtotal The sum of the line subtotals, excluding lines without a price.
@@ -943,7 +974,7 @@ type MergedCart struct {
 	// ShippingOption The `id` of the shipping option that the shopper chose.
 	ShippingOption *string `json:"shipping_option,omitempty"`
 
-	// State The state of a cart. Only back office endpoints return carts that are not `active`.
+	// State The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
 	State CartState `json:"state"`
 
 	// Subtotal The sum of the line subtotals, excluding lines without a price.
@@ -1476,7 +1507,7 @@ type QuotedCart struct {
 	// ShippingOption The `id` of the shipping option that the shopper chose.
 	ShippingOption *string `json:"shipping_option,omitempty"`
 
-	// State The state of a cart. Only back office endpoints return carts that are not `active`.
+	// State The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
 	State CartState `json:"state"`
 
 	// Subtotal The sum of the line subtotals, excluding lines without a price.
@@ -1846,7 +1877,8 @@ type ClientInterface interface {
 	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 	// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-	// list may lack those regions' changes.
+	// list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+	// misses erasures, new prices, and the changes that another region delivers late.
 	//
 	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 	//
@@ -2028,6 +2060,11 @@ type ClientInterface interface {
 	// ClearLineItems Remove all line items
 	//
 	// Removes all units that the client has seen from every line. Units that were added concurrently remain.
+	//
+	// A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+	// logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+	// an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+	// batch of only `remove` and `clear`.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/line-items (the `ClearLineItems` operationId).
 	ClearLineItems(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -2356,7 +2393,8 @@ func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn
 // Returns a page of carts, least recently updated first. The results come from the region's database, which can
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 // appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-// list may lack those regions' changes.
+// list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+// misses erasures, new prices, and the changes that another region delivers late.
 //
 // A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 //
@@ -2668,6 +2706,11 @@ func (c *Client) ExplainCart(ctx context.Context, cartID CartID, reqEditors ...R
 // ClearLineItems Remove all line items
 //
 // Removes all units that the client has seen from every line. Units that were added concurrently remain.
+//
+// A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+// logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+// an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+// batch of only `remove` and `clear`.
 //
 // Corresponds with DELETE /v1/carts/{cart_id}/line-items (the `ClearLineItems` operationId).
 func (c *Client) ClearLineItems(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -4465,7 +4508,8 @@ type ClientWithResponsesInterface interface {
 	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
 	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 	// appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-	// list may lack those regions' changes.
+	// list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+	// misses erasures, new prices, and the changes that another region delivers late.
 	//
 	// A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 	//
@@ -4665,6 +4709,11 @@ type ClientWithResponsesInterface interface {
 	// ClearLineItemsWithResponse Remove all line items
 	//
 	// Removes all units that the client has seen from every line. Units that were added concurrently remain.
+	//
+	// A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+	// logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+	// an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+	// batch of only `remove` and `clear`.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -5599,7 +5648,8 @@ func (c *ClientWithResponses) GetReadinessWithResponse(ctx context.Context, reqE
 // Returns a page of carts, least recently updated first. The results come from the region's database, which can
 // lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
 // appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-// list may lack those regions' changes.
+// list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+// misses erasures, new prices, and the changes that another region delivers late.
 //
 // A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
 //
@@ -5877,6 +5927,11 @@ func (c *ClientWithResponses) ExplainCartWithResponse(ctx context.Context, cartI
 // ClearLineItemsWithResponse Remove all line items
 //
 // Removes all units that the client has seen from every line. Units that were added concurrently remain.
+//
+// A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+// logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+// an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+// batch of only `remove` and `clear`.
 //
 // Returns a wrapper object for the known response body format(s).
 //

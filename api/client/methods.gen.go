@@ -241,6 +241,56 @@ func (c *ClientWithResponses) CreateTokenWithResponse(ctx context.Context, cartI
 	return response, nil
 }
 
+// ListChangesResponse is the response of [ClientWithResponses.ListChangesWithResponse].
+type ListChangesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *ChangeList
+}
+
+// Status returns HTTPResponse.Status.
+func (r ListChangesResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r ListChangesResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// ListChangesWithResponse Follow all carts
+//
+// Returns the carts that have changed since the cursor, in their latest saved state, and the IDs of erased carts. Without
+// a cursor, the feed begins with a *pass* over all stored carts. `ChangeList` says how to keep a copy with the pages.
+//
+// No change and no erasure is missed. If the cursor cannot be continued, a new pass begins, and `restarted` is `true`. A
+// cart can arrive more than once, and intermediate states are skipped. Expiry is not reported, so delete a copy at its
+// `expires_at`.
+//
+// Send all requests to one region; any of its nodes continues any cursor. If the response has `Cart-Unsearched-Regions`,
+// those regions' changes arrive on later pages.
+//
+// Requires an API key with the `support` or `admin` scope.
+//
+// Corresponds with GET /v1/changes (the `ListChanges` operationId).
+func (c *ClientWithResponses) ListChangesWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListChangesResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "GET", expand("/v1/changes")+query(map[string]any{}), nil, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &ListChangesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ChangeList
+		if err := runtime.JSONUnmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
 // EraseCheckoutResponse is the response of [ClientWithResponses.EraseCheckoutWithResponse].
 type EraseCheckoutResponse struct {
 	Body         []byte

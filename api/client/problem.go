@@ -22,6 +22,7 @@ const (
 	ProblemCustomerErased       = "/problems/customer-erased"
 	ProblemCustomersUnavailable = "/problems/customers-unavailable"
 	ProblemErasureIncomplete    = "/problems/erasure-incomplete"
+	ProblemFeedUnsupported      = "/problems/feed-unsupported"
 	ProblemForbidden            = "/problems/forbidden"
 	ProblemHoldUnavailable      = "/problems/hold-unavailable"
 	ProblemIdempotencyKeyReused = "/problems/idempotency-key-reused"

@@ -208,9 +208,11 @@ func TestLogAcrossServers(t *testing.T) {
 		t.Errorf("got %v, want %v", err, errLogOnStandby)
 	}
 	standby.Stop(t)
+	firstRun := wantNewServer(t, s, 0)
 	primary.Stop(t)
 	primary.Restart(t)
 	at = wantPage(t, s, at, continued, second)
+	secondRun := wantNewServer(t, s, firstRun)
 	at = wantPage(t, s, at, continued, newCart(t, s), newCart(t, s), newCart(t, s))
 	primary.Stop(t)
 
@@ -219,6 +221,7 @@ func TestLogAcrossServers(t *testing.T) {
 	s = openLogging(t, standby.URL)
 	reused := newCart(t, s)
 	at = wantPage(t, s, at, rewound, reused)
+	wantNewServer(t, s, secondRun)
 	wantPage(t, s, start, continued, first, second, reused)
 	swapBookmark(t, s, bookmark, "lost", false)
 	swapBookmark(t, s, readBookmark(t, s, "second"), "reused", true)
@@ -226,6 +229,16 @@ func TestLogAcrossServers(t *testing.T) {
 	last := newCart(t, s)
 	execute(t, standby.URL, "ALTER DATABASE postgres SET default_transaction_read_only = on")
 	wantPage(t, openLogging(t, standby.URL), at, continued, last)
+}
+
+// wantNewServer checks that the log's pages name another server than before, and returns it.
+func wantNewServer(t *testing.T, s *Store, before int64) int64 {
+	t.Helper()
+	page, err := s.Changes(background, nil, 1)
+	if err != nil || page.Server == before {
+		t.Fatalf("got the server %d and the error %v, want another server", page.Server, err)
+	}
+	return page.Server
 }
 
 // TestLogOfRestoredDump restores a dump into the running server, for a role that does not own the tables.
@@ -244,12 +257,14 @@ func TestLogOfRestoredDump(t *testing.T) {
 	run("pg_dump", "-Fc", "-f", "dump")
 	at := wantPage(t, s, start, continued, kept, newCart(t, s))
 
+	before := wantNewServer(t, s, 0)
 	run("pg_restore", "--clean", "--section=pre-data", "dump")
 	if _, err := s.Changes(background, at, 1); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("during the restore: got %v, want %v", err, store.ErrUnavailable)
 	}
 	run("pg_restore", "--section=data", "--section=post-data", "dump")
 	at = wantPage(t, s, at, rewound)
+	wantNewServer(t, s, before)
 	later := newCart(t, s)
 	wantPage(t, s, start, continued, kept, later)
 	swapBookmark(t, s, bookmark, "lost", false)

@@ -32,6 +32,7 @@ const (
 	CustomerErased       Reason = "customer-erased"
 	CustomersUnavailable Reason = "customers-unavailable"
 	UpgradePending       Reason = "upgrade-pending"
+	FeedUnsupported      Reason = "feed-unsupported" // the deployment keeps no log of all changes
 )
 
 // Error describes a rejected request. The cart is unchanged, unless the reason is [NotDurable].

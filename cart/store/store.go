@@ -18,6 +18,7 @@ import (
 type Store interface {
 	Carts
 	Lister
+	ChangeReader
 	Purger
 	ReviewQueues
 	Bookmarker

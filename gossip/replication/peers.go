@@ -359,7 +359,7 @@ const (
 // frame type or context format. See [Core.Wire], and docs/formats.md#protocol-versions for what each version added.
 const (
 	MinWire = 7
-	MaxWire = 8
+	MaxWire = 9
 )
 
 // UnknownWire stands for the wire version of a process or region that has not reported one. It is lower than every supported

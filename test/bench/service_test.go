@@ -53,6 +53,7 @@ func BenchmarkService(b *testing.B) {
 	b.Run("window", func(b *testing.B) { measureWindow(b, &res) })
 	b.Run("far", func(b *testing.B) { measureFarWindows(b, &res) })
 	b.Run("saves", func(b *testing.B) { measureSaves(b, &res) })
+	b.Run("feed", func(b *testing.B) { measureFeed(b, &res) })
 	res.print()
 }
 

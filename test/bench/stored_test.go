@@ -43,7 +43,7 @@ func createLines(tb testing.TB, p *harness.Process, lines int) (id string) {
 }
 
 // newStoredCart lets a node create a cart, and returns its row.
-func newStoredCart(t *testing.T) storedCart {
+func newStoredCart(t testing.TB) storedCart {
 	url := pgtest.New(t)
 	p := startStandalone(t, url)
 	createLines(t, p, 5)
@@ -57,7 +57,7 @@ func newStoredCart(t *testing.T) storedCart {
 
 // startDatabase starts a server with n copies of c. Their ids are random, as is their order in the table, but are the
 // same in every database.
-func (c storedCart) startDatabase(t *testing.T, n int) *pgtest.Server {
+func (c storedCart) startDatabase(t testing.TB, n int) *pgtest.Server {
 	server := pgtest.Start(t, "shared_buffers=1GB", "wal_level=minimal", "max_wal_senders=0") // so that the copy writes no WAL
 	if code, _, stderr := harness.Cartd(t, "migrate", "--database-url", server.URL); code != 0 {
 		t.Fatal(stderr)

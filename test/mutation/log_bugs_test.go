@@ -71,3 +71,33 @@ var queueBugs = []bug{
 		"",
 	},
 }
+
+// feedBugs are in the feed of changed carts.
+var feedBugs = []bug{
+	{
+		"continue a feed's cursor on another server", "cart",
+		"!logged.Rewound && logged.Server == c.Server", "!logged.Rewound",
+		[]string{"feed"},
+		"",
+	},
+	{
+		"do not read the log during a pass of the feed", "cart",
+		"changed := c.pendingCarts(logged.Changes)",
+		"if c.inPass() && !page.Restarted { logged.Changes, logged.Next, logged.More = nil, c.position, true }\n" +
+			"changed := c.pendingCarts(logged.Changes)",
+		[]string{"feed"},
+		"",
+	},
+	{
+		"skip the rest of a commit that exceeds a page of the feed", "cart",
+		"if n < len(changed) {", "if false {",
+		[]string{"feed"},
+		"",
+	},
+	{
+		"ignore a late commit before one that exceeds a page of the feed", "cart",
+		"if hash != c.Hash {", "if false {",
+		[]string{"feed"},
+		"",
+	},
+}

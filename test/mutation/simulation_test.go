@@ -79,6 +79,7 @@ var simulations = []simulation{
 	{"TestSimulation", "LOG=all REGIONS=1", slices.Concat(bugs, logBugs, zoneBugs)},
 	{"TestSimulation", "LOG=all REGIONS=2", slices.Concat(bugsBetweenRegions, pullBugs)},
 	{"TestCustomers", "LOG=all REGIONS=2", slices.Concat(customerBugs, queueBugs)},
+	{"TestFeed", "REGIONS=1", feedBugs},
 	{"TestSimulation", "LOG=none REGIONS=1", indexBugs},
 	{"TestSimulation", "LOG=none REGIONS=2", indexBugsBetweenRegions},
 	{"TestSimulation", "LOG=all FILES=1", slices.Concat(localStoreBugs, drainBugs)},

@@ -32,8 +32,9 @@ func TestSalesSurviveFailovers(t *testing.T) {
 	defer h.check(t) // also if a wait below ends the test
 
 	s := openShop(t, nodes, h)
+	finishFeed := followFeed(t, nodes)
 	s.awaitSales()
-	for _, fault := range []struct {
+	faults := []struct {
 		name   string
 		inject func()
 	}{
@@ -44,7 +45,8 @@ func TestSalesSurviveFailovers(t *testing.T) {
 			h.begin("killed primary after unreachable standby")
 			db.losePrimary()
 		}},
-	} {
+	}
+	for _, fault := range faults {
 		h.begin(fault.name)
 		start := time.Now()
 		fault.inject()
@@ -56,6 +58,7 @@ func TestSalesSurviveFailovers(t *testing.T) {
 	s.stop()
 	h.begin("audit")
 	s.audit()
+	finishFeed(len(faults))
 }
 
 // logDir returns a directory for the database's files and all logs, which is kept if the test fails.

@@ -85,7 +85,7 @@ func (s *simStore) Changes(_ context.Context, after store.LogPosition, limit int
 			return slices.ContainsFunc(log, func(row logpos.Row) bool { return row.Commit == c })
 		}
 		page, next := v.Read(p, unseen, exists, limit)
-		page.Next = next.Encode()
+		page.Next, page.Server = next.Encode(), s.files // PostgreSQL's epoch also changes with the tables, unlike the model's
 		if page.Gap && len(after) > 0 {
 			w.count["log gaps"]++
 		}

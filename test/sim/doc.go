@@ -130,6 +130,12 @@
 // erased too, unless the customer has returned and merged them into the new cart; see exceptions_test.go. Carts share
 // shards in this test, so a seed may not replay exactly.
 //
+// # The feed
+//
+// TestFeed adds a consumer of the feed to each region of such a run, and a shop that removes its own orders from the carts.
+// Logs are trimmed and databases restart meanwhile. The checker "feed" requires that a consumer which has caught up has all
+// that was stored before its request, that a pass can outlast the log, and that a restore leaves no newer copy.
+//
 // # Scaling
 //
 // TestFramesPerRequest runs regions of 12 and 48 nodes without faults, and compares their frames per request.

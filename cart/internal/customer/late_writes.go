@@ -159,6 +159,14 @@ func (m *Manager) repair(id rules.ID) error {
 	return m.carryOver(ctx, id, guest, store.Default)
 }
 
+// CarryOver is like carryOver, for the state that a write has returned. It does nothing unless that cart is merged.
+func (m *Manager) CarryOver(ctx context.Context, id rules.ID, state *crdt.State, want store.Durability) error {
+	if _, merged := m.targetOf(state); !merged {
+		return nil
+	}
+	return m.carryOver(ctx, id, m.o.Clock.Moment().Show(state), want)
+}
+
 // carryOver joins the late writes of a merged cart into its customer cart. If that cart is erased, it erases the merged
 // cart instead. It returns [rules.ErrNotFound] if the customer cart has not reached this region.
 func (m *Manager) carryOver(ctx context.Context, id rules.ID, guest *crdt.State, want store.Durability) error {

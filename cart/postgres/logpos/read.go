@@ -29,16 +29,16 @@ type Row struct {
 // witnesses.
 func (v View) Read(p Position, rows []Row, exists func(Commit) bool, limit int) (page store.LogPage, next Position) {
 	if !v.continues(p) {
-		return store.LogPage{Gap: true}, v.end()
+		return store.LogPage{Server: v.Epoch, Gap: true}, v.end()
 	}
-	next.Log = v.Header.ID
+	page.Server, next.Log = v.Epoch, v.Header.ID
 	for _, w := range p.Witnesses {
 		switch {
 		case v.Header.Floor(w.Epoch).mayHaveTrimmed(w.Txid):
 		case exists(w):
 			next.Witnesses = append(next.Witnesses, w)
 		case w.Epoch == v.Epoch: // the server crashed without having flushed w, and may have reused txids
-			return store.LogPage{Gap: true, Rewound: true}, v.end()
+			return store.LogPage{Server: v.Epoch, Gap: true, Rewound: true}, v.end()
 		default:
 			page.Rewound = true
 		}

@@ -77,7 +77,7 @@ func (s *Store) Changes(ctx context.Context, after store.LogPosition, limit int)
 	defer s.Unlock()
 
 	l := &s.log
-	page.Next = l.position(l.end())
+	page.Server, page.Next = s.Server.Load(), l.position(l.end())
 	seen, ok := l.parse(after)
 	if !ok {
 		page.Gap = true

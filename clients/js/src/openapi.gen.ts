@@ -16,7 +16,8 @@ export interface paths {
          * @description Returns a page of carts, least recently updated first. The results come from the region's database, which can
          *     lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
          *     appear again. Empty parameters other than `email` are ignored. If the response has `Cart-Unsearched-Regions`, the
-         *     list may lack those regions' changes.
+         *     list may lack those regions' changes. To keep a copy of all carts, use `GET /v1/changes`: a poll by `updated_after`
+         *     misses erasures, new prices, and the changes that another region delivers late.
          *
          *     A page of large carts ends early, after about 4 MiB, so continue until `next_cursor` is `null`.
          *
@@ -35,6 +36,36 @@ export interface paths {
          *     Customers get a 403 and should use `/v1/me/cart` instead.
          */
         post: operations["CreateCart"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/changes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Follow all carts
+         * @description Returns the carts that have changed since the cursor, in their latest saved state, and the IDs of erased carts. Without
+         *     a cursor, the feed begins with a *pass* over all stored carts. `ChangeList` says how to keep a copy with the pages.
+         *
+         *     No change and no erasure is missed. If the cursor cannot be continued, a new pass begins, and `restarted` is `true`. A
+         *     cart can arrive more than once, and intermediate states are skipped. Expiry is not reported, so delete a copy at its
+         *     `expires_at`.
+         *
+         *     Send all requests to one region; any of its nodes continues any cursor. If the response has `Cart-Unsearched-Regions`,
+         *     those regions' changes arrive on later pages.
+         *
+         *     Requires an API key with the `support` or `admin` scope.
+         */
+        get: operations["ListChanges"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -132,6 +163,11 @@ export interface paths {
         /**
          * Remove all line items
          * @description Removes all units that the client has seen from every line. Units that were added concurrently remain.
+         *
+         *     A shop with its own checkout removes what was bought with the order's `Cart-Context`. That also works if the guest has
+         *     logged in meanwhile: the units then leave the customer's cart, and the response is the `merged` guest cart. This needs
+         *     an API key without `Cart-Token` and `Cart-Customer`. The same holds for removing a line or a discount code, and for a
+         *     batch of only `remove` and `clear`.
          */
         delete: operations["ClearLineItems"];
         options?: never;
@@ -1384,7 +1420,7 @@ export interface components {
             position?: number;
         };
         /**
-         * @description The state of a cart. Only back office endpoints return carts that are not `active`.
+         * @description The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
          * @enum {string}
          */
         CartState: "active" | "merged" | "expired";
@@ -1679,6 +1715,34 @@ export interface components {
             carts: components["schemas"]["Cart"][];
             /** @description The `cursor` for the next page, or `null` on the last page. */
             next_cursor: string | null;
+        };
+        /**
+         * @description A page of the feed of changed carts. To keep a copy of all carts, apply each page in this order:
+         *
+         *     1. If `restarted` is `true`, or you sent no cursor, mark all your copies as stale.
+         *     2. Replace your copies of `carts`, and delete those of `erased`. Remove the mark from `carts` and `unreadable`.
+         *     3. If `pass_ended` is `true`, delete the copies that are still stale.
+         *     4. Delete the copies that are past their `expires_at`.
+         *     5. Store `next_cursor`. Unless `more` is `true`, pause before the next request.
+         */
+        ChangeList: {
+            /** @description The changed carts, each at most once. A merged cart keeps its lines, so count only those of `active` carts. */
+            carts: components["schemas"]["Cart"][];
+            /** @description The IDs of erased carts. Every pass repeats them. Some of them never were carts. */
+            erased: string[];
+            /**
+             * @description The IDs of carts that are damaged, or that a later release has written. Your copies of them may be out of date. Each
+             *     arrives again with its next saved change, which includes a repair.
+             */
+            unreadable: string[];
+            /** @description The `cursor` for the next request. */
+            next_cursor: string;
+            /** @description Whether further changes may be available at once. */
+            more: boolean;
+            /** @description Whether the cursor could not be continued, so that a new pass begins with this page. */
+            restarted: boolean;
+            /** @description Whether this is the last page of a pass. */
+            pass_ended: boolean;
         };
         /** @description What stands in the way of ordering a cart. Nothing does if no message is an `error`. */
         Obstacles: {
@@ -2675,7 +2739,7 @@ export interface components {
          * @description The machine-readable error type. Later releases can add types; handle an unknown type by its HTTP status.
          * @enum {string}
          */
-        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/erasure-incomplete" | "/problems/forbidden" | "/problems/hold-unavailable" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
+        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/erasure-incomplete" | "/problems/feed-unsupported" | "/problems/forbidden" | "/problems/hold-unavailable" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
         /**
          * @description An error, in the RFC 9457 problem details format. In code, match on `type`.
          *
@@ -3637,6 +3701,80 @@ export interface operations {
             409: components["responses"]["CurrencyMismatch"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    ListChanges: {
+        parameters: {
+            query?: {
+                /**
+                 * @description The `next_cursor` of the previous page. It usually has a few hundred characters, and at most 22,000. A damaged
+                 *     cursor returns 400.
+                 * @example AUTPWZKv4Wfy_____________________wAAAAAAAAAA70bbN1HY6ZlEz1mSr-Fn8gAAAAAAAAAAW05mSTnUOTM
+                 */
+                cursor?: string;
+                /**
+                 * @description The maximum number of results to return.
+                 * @example 50
+                 */
+                limit?: components["parameters"]["PageLimit"];
+            };
+            header?: {
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of changes. It can be short or empty although `more` is `true`. */
+            200: {
+                headers: {
+                    "Cart-Unsearched-Regions": components["headers"]["CartUnsearchedRegions"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ChangeList"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            /**
+             * @description `feed-unsupported`: the deployment keeps no log of all changes, because a cluster runs on SQLite, or a node has
+             *     `--full-index`. `detail` has the remedy. A retry does not help until an operator has applied it.
+             */
+            409: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    /**
+                     * @example {
+                     *       "type": "/problems/feed-unsupported",
+                     *       "title": "Feed not supported",
+                     *       "status": 409,
+                     *       "detail": "This node keeps no change log, because it runs with --full-index; restart it without that flag.",
+                     *       "instance": "/v1/changes"
+                     *     }
+                     */
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];

@@ -36,7 +36,7 @@ func APIKey(t testing.TB, args ...string) (key, line string) {
 }
 
 // Cartd runs a cartd command in this process, and returns its exit code and output.
-func Cartd(t *testing.T, args ...string) (code int, stdout, stderr string) {
+func Cartd(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
 	code = cli.Run(t.Context(), args, nil, &out, &err)
