@@ -90,7 +90,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        module: [., deploy/package, examples/go, test/bench/baselines] # the modules in .ci only pin tools
+        module: [., deploy/package, examples/existing-shop, examples/go, test/bench/baselines] # the modules in .ci only pin tools
     steps:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

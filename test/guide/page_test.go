@@ -1,5 +1,5 @@
-// Package guide tests docs/first-shop.md, docs/stripe.md, docs/go-shop.md and their examples. The release tier builds the
-// pages' shops from their code blocks, and buys from them. It also runs the commands of the README and of
+// Package guide tests docs/first-shop.md, docs/stripe.md, docs/go-shop.md, docs/existing-shop.md and their examples. The release
+// tier builds the pages' shops from their code blocks, and buys from them. It also runs the commands of the README and of
 // docs/kill-a-node.md.
 package guide
 
@@ -17,6 +17,8 @@ const (
 	firstShopGuide = "docs/first-shop.md"
 	stripeGuide    = "docs/stripe.md"
 	goShopGuide    = "docs/go-shop.md"
+
+	existingShopGuide = "docs/existing-shop.md"
 )
 
 // A block is a code block of a page.
@@ -53,6 +55,19 @@ func TestPageShowsTheStripeExample(t *testing.T) {
 		want := block{file: "shop/" + name, text: testutil.ReadFile(t, example)}
 		if !slices.Contains(blocks, want) {
 			t.Errorf("no block of %s equals %s; copy the file into the page", stripeGuide, example)
+		}
+	}
+}
+
+func TestPageQuotesTheExistingShop(t *testing.T) {
+	var source string
+	for _, name := range []string{"server.go", "checkout.go", "warehouse.go"} {
+		source += testutil.ReadFile(t, "examples/existing-shop", name)
+	}
+
+	for _, match := range fenced.FindAllStringSubmatch(testutil.ReadFile(t, existingShopGuide), -1) {
+		if match[1] != "sh" && !strings.Contains(source, match[2]) {
+			t.Errorf("examples/existing-shop lacks this block of %s:\n%s", existingShopGuide, match[2])
 		}
 	}
 }

@@ -93,7 +93,7 @@ func (p *project) startShell(env ...string) {
 }
 
 func (p *project) printLogs() {
-	for _, name := range []string{"shell.log", "django.log", "rails.log", "shop.log", "cartd.log"} {
+	for _, name := range []string{"shell.log", "django.log", "rails.log", "shop.log", "warehouse.log", "cartd.log"} {
 		text, _ := os.ReadFile(filepath.Join(p.dir, name)) // it may not have been written yet
 		p.t.Logf("%s:\n%s", name, text)
 	}
