@@ -316,7 +316,7 @@ func (s *existingShop) awaitWarehouse() {
 // eraseAndRestart checks that the warehouse follows an erasure in the other region, and deletes a copy that a new pass lacks.
 func (s *existingShop) eraseAndRestart() {
 	p, key := s.staff(3)
-	p.Insist("DELETE", harness.CustomerPath("Zoë"), "", key...)
+	harness.Expect(s.t, http.StatusNoContent, p, "DELETE", harness.CustomerPath("Zoë"), "", key...)
 	delete(s.want, "cart:u:Zoë")
 	s.awaitWarehouse()
 
