@@ -192,9 +192,9 @@ func (m *mover) forEach(ctx context.Context, pattern string, do func(ctx context
 
 	n := 0
 	keys := m.redis.Scan(ctx, 0, pattern, 1000).Iterator()
-	for ; ctx.Err() == nil && keys.Next(ctx); n++ {
-		key := keys.Val()
+	for key := range keys.Vals(ctx) {
 		group.Go(func() error { return do(ctx, key) })
+		n++
 	}
 
 	if err := cmp.Or(group.Wait(), keys.Err()); err != nil {
