@@ -8,8 +8,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// appliesAfterMerge reports whether q may be applied to a merged cart. It may if a back end only removes what it has seen there.
-// That is how a shop with its own checkout removes what a guest has bought.
+// appliesAfterMerge reports whether q may be applied to a merged cart. The request must come from a back end, have a context,
+// and contain only removals. A shop with its own checkout uses this to remove a guest's order after a login.
 func (q *Request) appliesAfterMerge() bool {
 	isBackEnd := q.FromBackEnd && q.Access.Trusted && q.Access.Customer == ""
 	return isBackEnd && q.Context != nil && !slices.ContainsFunc(q.Steps, isNoRemoval)
