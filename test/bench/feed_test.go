@@ -23,7 +23,7 @@ func measureFeed(b *testing.B, res *results) {
 	cart := newStoredCart(b)
 	for _, carts := range []int{100_000, 1_000_000} {
 		server := cart.startDatabase(b, carts)
-		p := harness.StartOn(b, "--database-url", server.URL, "--memory", "128MiB") // the default for a container of 256 MiB
+		p := harness.StartOn(b, "--database-url", server.URL, "--memory", "51MiB") // the default for a container of 256 MiB
 		measurePasses(b, res, fmt.Sprintf("%d carts on PostgreSQL", carts), p, carts)
 		p.Kill()
 		server.Kill(b)
@@ -34,7 +34,7 @@ func measureFeed(b *testing.B, res *results) {
 	p := harness.Start(b, dir)
 	(&load{tb: b, targets: targetsOf(p)}).prepare(onSQLite)
 	p.Terminate()
-	p = harness.Start(b, dir, "--memory", "128MiB")
+	p = harness.Start(b, dir, "--memory", "51MiB")
 	measurePasses(b, res, fmt.Sprintf("%d carts on SQLite", onSQLite), p, onSQLite)
 	p.Kill()
 
