@@ -66,6 +66,14 @@ func (m *mover) cartsOf(ctx context.Context, key string) (map[string]string, err
 		return carts, err
 	}
 
+	if strings.HasPrefix(key, customerKeys) { // the record may lack a cart that a login has filled
+		own, err := m.targetOf(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		carts[own.ID] = ""
+	}
+
 	moved, err := m.move(ctx, key) // the move may have been interrupted
 	if err != nil {
 		return nil, err

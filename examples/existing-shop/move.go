@@ -29,7 +29,7 @@ const (
 	customerKeys = "cart:u:" // before the customer's ID
 )
 
-// A cart's record is the hash with this prefix before the cart's key. While it exists, the old code must not change the cart.
+// A cart's record is the hash with this prefix before the cart's key. While it exists, the old code must not use the cart.
 const recordKeys = "moved:"
 
 // The fields of a record. All but the first hold a reference.
@@ -162,14 +162,14 @@ func (m *mover) apply(ctx context.Context, key string, target *reference, adds [
 const guestLifetime, customerLifetime = 30 * 24 * time.Hour, 90 * 24 * time.Hour
 
 // record sets a field of an old cart's record. The old cart expires with its record, or it would be moved again.
-func (m *mover) record(ctx context.Context, key, field string, cart reference) error {
+func (m *mover) record(ctx context.Context, key, field string, value any) error {
 	lifetime := guestLifetime
 	if strings.HasPrefix(key, customerKeys) {
 		lifetime = customerLifetime
 	}
 
 	_, err := m.redis.TxPipelined(ctx, func(p redis.Pipeliner) error {
-		p.HSet(ctx, recordKeys+key, field, cart)
+		p.HSet(ctx, recordKeys+key, field, value)
 		p.Expire(ctx, key, lifetime)
 		p.Expire(ctx, recordKeys+key, lifetime)
 		return nil

@@ -73,10 +73,16 @@ func (s *server) newVisit(w http.ResponseWriter, r *http.Request) (*visit, error
 	if err == nil && moved != nil {
 		err = v.shopper.Adopt(moved.ID, moved.Token, moved.Context)
 	}
-	if err == nil && customer != "" {
-		v.oldKey = customerKeys + customer
-		_, err = s.mover.move(r.Context(), v.oldKey)
+	if err != nil || customer == "" {
+		return v, err
 	}
+
+	// Even a request that fails can merge the guest's cart into the customer's, so the way back needs a record first.
+	v.oldKey = customerKeys + customer
+	if err := s.mover.record(r.Context(), v.oldKey, frozenField, 1); err != nil {
+		return nil, err
+	}
+	_, err = s.mover.move(r.Context(), v.oldKey)
 	return v, err
 }
 

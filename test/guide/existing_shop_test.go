@@ -62,6 +62,7 @@ func TestExistingShop(t *testing.T) {
 	delete(s.want, "cart:s:guest1")
 	s.want["cart:u:ada"] = harness.Quantities{"STAPLER": 1, "PEN": 1}
 	s.visit("newcomer", "PEN")
+	s.logInAndOrder("guest200", "bob")
 	if want := `{"sku":"STAPLER","quantity":1}`; !strings.Contains(s.read("shell.log"), want) {
 		t.Errorf("the commands have not printed %s", want)
 	}
@@ -229,6 +230,14 @@ func (s *existingShop) visit(session string, skus ...string) {
 		}
 		s.count("cart:s:"+session, sku)
 	}
+}
+
+// logInAndOrder places an order that stays unpaid, as the first request of a customer who has no old cart.
+func (s *existingShop) logInAndOrder(session, customer string) {
+	s.redis("SET", "session:"+session, customer)
+	s.run(fmt.Sprintf("curl -fsS -b session=%s -X POST $SHOP_URL/orders > /dev/null", session))
+	s.want["cart:u:"+customer] = s.want["cart:s:"+session]
+	delete(s.want, "cart:s:"+session)
 }
 
 // staff reads from a node with the admin key.
