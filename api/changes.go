@@ -43,7 +43,9 @@ func (s *Server) listChanges(w http.ResponseWriter, r *http.Request) {
 	b = strconv.AppendBool(append(b, `,"more":`...), page.More)
 	b = strconv.AppendBool(append(b, `,"restarted":`...), page.Restarted)
 	b = strconv.AppendBool(append(b, `,"pass_ended":`...), page.PassEnded)
-	writeJSON(w, r, http.StatusOK, append(b, '}'))
+
+	// Compressing each cart separately would only halve the page, and take a third of its CPU time.
+	writeUncompressed(w, r, append(b, '}'))
 }
 
 func appendCartIDs(b []byte, ids []rules.ID) []byte {

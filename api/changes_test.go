@@ -159,6 +159,18 @@ func TestFeedReportsUnreadableCarts(t *testing.T) {
 	}
 }
 
+// corruptTable cannot even list the ids of its carts.
+type corruptTable struct{ store.Store }
+
+func (corruptTable) Versions(context.Context, rules.ID, rules.ID, int) ([]store.StoredVersion, error) {
+	return nil, store.ErrDamaged
+}
+
+func TestFeedNamesACorruptTable(t *testing.T) {
+	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Store = corruptTable{o.Store} })
+	m.do("GET", changesRoute, "", m.support...).want(503).wantContains("corrupt page; run REINDEX")
+}
+
 func TestFeedPagesOfLargeCartsEndEarly(t *testing.T) {
 	onBothStores(t, func(t *testing.T, m *fullShop) {
 		var lines []string

@@ -245,8 +245,8 @@ paths:
         that context. `HEAD` behaves like `GET` without the response body.
 
         If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-        applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-        response length does not leak the contents of other fields.
+        applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+        for each cart, so the response length does not leak the contents of other fields.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IfNoneMatch'
@@ -1779,8 +1779,9 @@ paths:
         Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
         removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 
-        Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-        before it learns of the merge, that write is carried over automatically.
+        Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+        `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+        over automatically.
 
         Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
         422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -2052,8 +2053,8 @@ paths:
         that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
         after its last merge are uncertain.
 
-        A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
-        cart, or to merge another cart into it.
+        A merged cart returns 410 `cart-merged` until it expires, except for a back end's removals with a `Cart-Context`.
+        So does a request to merge it into a third customer's cart, or to merge another cart into it.
 
         Requires an API key with the `storefront` scope, without `Cart-Customer`.
       security:

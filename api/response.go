@@ -170,3 +170,11 @@ func writeJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) 
 	w.Header()["Cache-Control"] = noStore
 	out.send(w, r, status)
 }
+
+// writeUncompressed is like writeJSON with the status 200, but never compresses.
+func writeUncompressed(w http.ResponseWriter, r *http.Request, body []byte) {
+	body = append(body, '\n')
+	out := rendering{body: body, length: lengthOf(body)}
+	w.Header()["Cache-Control"] = noStore
+	out.send(w, r, http.StatusOK)
+}

@@ -37,7 +37,12 @@ func (s *Service) Changes(ctx context.Context, cursor string, limit int) (Change
 
 	page, err := s.readChanges(ctx, &c, limit)
 	if err != nil {
-		return ChangePage{}, &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the changes from the store; retry", Err: err}
+		detail := "cannot read the changes from the store; retry"
+		if errors.Is(err, store.ErrDamaged) { // even the ids are unknown, so the carts cannot be reported as unreadable
+			detail = "the table carts or its index has a corrupt page; run REINDEX TABLE carts, or else recover the database as " +
+				"docs/recovery.md describes, and retry"
+		}
+		return ChangePage{}, &rules.Error{Reason: rules.Unavailable, Detail: detail, Err: err}
 	}
 
 	page.Next = c.encode()

@@ -1949,8 +1949,8 @@ type ClientInterface interface {
 	// that context. `HEAD` behaves like `GET` without the response body.
 	//
 	// If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-	// applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-	// response length does not leak the contents of other fields.
+	// applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+	// for each cart, so the response length does not leak the contents of other fields.
 	//
 	// Corresponds with GET /v1/carts/{cart_id} (the `GetCart` operationId).
 	GetCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -2313,8 +2313,9 @@ type ClientInterface interface {
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-	// before it learns of the merge, that write is carried over automatically.
+	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+	// over automatically.
 	//
 	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -2335,8 +2336,9 @@ type ClientInterface interface {
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-	// before it learns of the merge, that write is carried over automatically.
+	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+	// over automatically.
 	//
 	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -2505,8 +2507,8 @@ func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...Req
 // that context. `HEAD` behaves like `GET` without the response body.
 //
 // If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-// applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-// response length does not leak the contents of other fields.
+// applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+// for each cart, so the response length does not leak the contents of other fields.
 //
 // Corresponds with GET /v1/carts/{cart_id} (the `GetCart` operationId).
 func (c *Client) GetCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -3119,8 +3121,9 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 // removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-// before it learns of the merge, that write is carried over automatically.
+// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+// over automatically.
 //
 // Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 // 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -3151,8 +3154,9 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 // removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-// before it learns of the merge, that write is carried over automatically.
+// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+// over automatically.
 //
 // Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 // 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -4584,8 +4588,8 @@ type ClientWithResponsesInterface interface {
 	// that context. `HEAD` behaves like `GET` without the response body.
 	//
 	// If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-	// applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-	// response length does not leak the contents of other fields.
+	// applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+	// for each cart, so the response length does not leak the contents of other fields.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -4978,8 +4982,9 @@ type ClientWithResponsesInterface interface {
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-	// before it learns of the merge, that write is carried over automatically.
+	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+	// over automatically.
 	//
 	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -5000,8 +5005,9 @@ type ClientWithResponsesInterface interface {
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-	// before it learns of the merge, that write is carried over automatically.
+	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+	// over automatically.
 	//
 	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -5748,8 +5754,8 @@ func (c *ClientWithResponses) EraseCartWithResponse(ctx context.Context, cartID 
 // that context. `HEAD` behaves like `GET` without the response body.
 //
 // If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-// applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-// response length does not leak the contents of other fields.
+// applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+// for each cart, so the response length does not leak the contents of other fields.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -6292,8 +6298,9 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 // removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-// before it learns of the merge, that write is carried over automatically.
+// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+// over automatically.
 //
 // Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 // 422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -6320,8 +6327,9 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
 // removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-// before it learns of the merge, that write is carried over automatically.
+// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+// over automatically.
 //
 // Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
 // 422 `size-limit`, only if the result would be more than twice the maximum cart size.

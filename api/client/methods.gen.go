@@ -624,8 +624,8 @@ func (r MergeCustomerResponse) StatusCode() int { return r.HTTPResponse.StatusCo
 // that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
 // after its last merge are uncertain.
 //
-// A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
-// cart, or to merge another cart into it.
+// A merged cart returns 410 `cart-merged` until it expires, except for a back end's removals with a `Cart-Context`.
+// So does a request to merge it into a third customer's cart, or to merge another cart into it.
 //
 // Requires an API key with the `storefront` scope, without `Cart-Customer`.
 //

@@ -167,10 +167,14 @@ func TestSharedLoadOfCorruptPage(t *testing.T) {
 	execute(t, url, fmt.Sprintf(`CREATE FUNCTION from_page(id BYTEA, state BYTEA) RETURNS BYTEA STABLE LANGUAGE plpgsql AS $$ BEGIN
 		IF id = '\x%x' THEN RAISE 'invalid page' USING ERRCODE = 'XX001'; END IF; RETURN state; END $$`, corrupted.id[:]))
 	execute(t, url, "ALTER TABLE carts RENAME TO pages")
-	execute(t, url, "CREATE VIEW carts AS SELECT id, revision, from_page(id, state) AS state, checksum FROM pages")
+	execute(t, url, `CREATE VIEW carts AS
+		SELECT id, revision, from_page(id, state) AS state, checksum, length(from_page(id, state))::BIGINT AS version FROM pages`)
 	wantTogether(t, s, map[*basket]error{whole: nil, corrupted: store.ErrDamaged})
 	if n := s.Stats().Damaged; n != 1 {
 		t.Errorf("got %d damaged carts, want 1", n)
+	}
+	if _, err := s.Versions(background, rules.ID{}, rules.LastID, 10); !errors.Is(err, store.ErrDamaged) {
+		t.Errorf("the versions: got %v, want %v", err, store.ErrDamaged)
 	}
 }
 

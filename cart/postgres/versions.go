@@ -16,13 +16,16 @@ import (
 const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2 ORDER BY id LIMIT $3"
 
 // Versions returns the versions of up to limit carts with ids in (after, last], in id order. It ignores fragments, and
-// so omits carts without a snapshot. It is interrupted if ctx is done.
+// so omits carts without a snapshot. It is interrupted if ctx is done. The error wraps [store.ErrDamaged] if a page is corrupt.
 func (s *Store) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	var all []store.StoredVersion
 	err := s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		all, err = queryVersions(ctx, c, selectVersions, after[:], last[:], limit)
 		return err
 	})
+	if pg.IsCorrupt(err) {
+		err = fmt.Errorf("%w: %w", store.ErrDamaged, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("postgres: versions: %w", err)
 	}

@@ -88,7 +88,7 @@ func measureConsumer(b *testing.B, res *results, of setup) {
 	}
 }
 
-// feedReader reads the feed with gzip, as Go's clients do, and only counts its carts.
+// feedReader reads the feed, and only counts its carts.
 type feedReader struct {
 	b      *testing.B
 	node   *harness.Process
