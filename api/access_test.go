@@ -30,6 +30,7 @@ DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404         
 PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    200   404         404    404          404      404   200        404          404       403   403     401
 DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    200   404         404    404          404      404   200        404          404       403   403     401
 POST   /v1/carts/{cart_id}/operations                  404    200   404         404    404          404      404   200        404          404       403   403     401
+POST   /v1/carts/{cart_id}/restore                     404    200   404         404    404          404      404   200        404          404       403   403     401
 GET    /v1/carts/{cart_id}/events                      404    200   404         200    404          404      404   200        404          404       200   200     401
 POST   /v1/carts/{cart_id}/events/tickets              404    201   404         404    404          404      404   201        404          404       201   201     401
 GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   200     401
@@ -76,6 +77,7 @@ DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404         
 PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    404   404         404    404          200      404   200        200          404       403   403     401
 DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    404   404         404    404          200      404   200        200          404       403   403     401
 POST   /v1/carts/{cart_id}/operations                  404    404   404         404    404          200      404   200        200          404       403   403     401
+POST   /v1/carts/{cart_id}/restore                     404    404   404         404    404          200      404   200        200          404       403   403     401
 GET    /v1/carts/{cart_id}/events                      404    404   404         200    404          200      404   200        200          404       200   200     401
 POST   /v1/carts/{cart_id}/events/tickets              404    404   404         404    404          201      404   201        201          404       201   201     401
 GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   200     401

@@ -148,8 +148,8 @@ func TestSharedErrors(t *testing.T) {
 		if test.status != 400 && test.status != 422 { // creating a cart ignores Cart-Context and Idempotency-Key
 			requests = append(requests, [3]string{"POST", "/v1/carts", `{"currency":"EUR"}`})
 		}
-		if test.status != 422 { // and issuing a token ignores Idempotency-Key
-			requests = append(requests, [3]string{"POST", test.path + "/tokens", ""})
+		if test.status != 422 { // and issuing a token and opening a link ignore Idempotency-Key
+			requests = append(requests, [3]string{"POST", test.path + "/tokens", ""}, [3]string{"POST", test.path + "/restore", `{"code":""}`})
 		}
 		for _, r := range requests {
 			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // an expired cart can still be erased

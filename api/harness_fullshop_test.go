@@ -216,6 +216,7 @@ func (c scene) request(route string, headers ...string) *http.Request {
 		"POST /v1/me/cart/merge":                              c.mergeBody(),
 		"POST /v1/checkouts/{checkout_id}/complete":           `{"order_id":"A-1"}`,
 		"POST " + handoffRoute:                                `{"key":"` + rules.NewToken().String() + `"}`,
+		"POST " + restoreRoute:                                `{"code":"expired"}`,
 		"POST " + linkRoute:                                   `{"from_customer_id":"former"}`,
 		"PATCH " + paymentRoute:                               `{"reference":"pi_1"}`,
 	}[route]

@@ -838,6 +838,69 @@ paths:
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/carts/{cart_id}/restore:
+    parameters:
+      - $ref: '#/components/parameters/CartID'
+    post:
+      operationId: RestoreCart
+      tags: [carts]
+      summary: Open a reminder link
+      description: |
+        Copies the lines and discount codes of a link's cart into the shopper's own cart, which the path names. The lines get the
+        catalog's prices, and new ones get their metadata. No line rises above its linked quantity. Stock is left to the quote.
+
+        The linked cart does not change, and its holder learns nothing. Each of its units is copied only once, even if the copy has
+        been bought or removed, so the request is safe to repeat. A login that merges both carts counts those units once too.
+
+        If the link cannot be used, the response is 200 and its `restore_report` says why. A 404 or 410 concerns the shopper's own
+        cart.
+      parameters:
+        - $ref: '#/components/parameters/CartContext'
+        - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CartRestore'}
+            example: {code: VfJ5qRGqkUeRDJYwGD4cRw.0m3Zk7tq1cW9uXbN4hLr8yEaD2sGvJ6pFiTo5KxQeUw}
+      responses:
+        '200':
+          description: The shopper's cart, which has got no units.
+          headers:
+            Cart-Context: {$ref: '#/components/headers/CartContext'}
+            ETag: {description: The version of the shopper's cart., schema: {type: string}}
+            Cart-Durability: {$ref: '#/components/headers/CartDurability'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RestoredCart'}
+        '201':
+          description: The shopper's cart, with the copied units.
+          headers:
+            Cart-Context: {$ref: '#/components/headers/CartContext'}
+            ETag: {description: The version of the shopper's cart., schema: {type: string}}
+            Cart-Durability: {$ref: '#/components/headers/CartDurability'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RestoredCart'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '410': {$ref: '#/components/responses/Gone'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/carts/{cart_id}/handoff:
     parameters:
       - $ref: '#/components/parameters/CartID'
@@ -1777,7 +1840,8 @@ paths:
       summary: Merge a guest cart
       description: |
         Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-        removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+        removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+        that a reminder link has copied between the carts count once.
 
         Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
         `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -3576,6 +3640,66 @@ components:
           properties:
             merge_report: {$ref: '#/components/schemas/MergeReport'}
 
+    CartRestore:
+      description: The reminder link to open.
+      type: object
+      additionalProperties: false
+      required: [code]
+      properties:
+        code: {description: 'The ID of the linked cart, a dot, and a token of that cart.', type: string}
+
+    RestoredCart:
+      description: A shopper's cart after a reminder link was opened, with a report.
+      allOf:
+        - $ref: '#/components/schemas/Cart'
+        - type: object
+          required: [restore_report]
+          properties:
+            restore_report: {$ref: '#/components/schemas/RestoreReport'}
+
+    RestoreReport:
+      description: What a reminder link has brought. Tell the shopper if `status` is not `restored`, or `left_out` is not empty.
+      type: object
+      required: [status, copied, left_out]
+      properties:
+        status: {$ref: '#/components/schemas/RestoreStatus'}
+        copied:
+          description: The IDs of the lines that got units.
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        left_out:
+          description: The linked lines whose units could not be copied. The next opening tries them again.
+          type: array
+          items: {$ref: '#/components/schemas/LeftOutLineItem'}
+
+    RestoreStatus:
+      description: |
+        - `restored`: the link works. Nothing is copied if it was opened before, or if the shopper already has its cart.
+        - `invalid`: the code is wrong or has expired, or its cart is gone.
+        - `empty`: the linked cart has no lines.
+        - `merged`: the linked cart's guest has logged in, so its lines are in that customer's cart.
+        - `other_currency`: the linked cart has another currency than the shopper's.
+      type: string
+      enum: [restored, invalid, empty, merged, other_currency]
+
+    LeftOutLineItem:
+      description: A linked line that was not copied.
+      type: object
+      required: [sku, options, title, reason]
+      properties:
+        sku: {type: string, example: SAMPLE-TEE}
+        options: {type: object, additionalProperties: {type: string}}
+        title: {type: string, nullable: true}
+        reason: {$ref: '#/components/schemas/LeftOutReason'}
+
+    LeftOutReason:
+      description: |
+        - `not_for_sale`: the catalog does not sell the product.
+        - `fixed_price`: the shopper's cart has the line at a back end's price, which must not spread to more units.
+        - `cart_full`: the line would exceed one of the cart's limits.
+      type: string
+      enum: [not_for_sale, fixed_price, cart_full]
+
     CustomerMerge:
       description: The customer whose carts to merge.
       type: object
@@ -3666,7 +3790,8 @@ components:
             The messages that a quote and the opening of a checkout would return, and these errors:
 
             - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
-            - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+            - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`. This is only a
+              warning if the payment is managed and not processing, because `pay` then replaces it.
             - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
               payments may then be missing from the response.
             - `payment_unavailable`: this node's latest call to create a payment, for any cart, failed within the last 15

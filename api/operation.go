@@ -25,6 +25,9 @@ type endpoint struct {
 	// since is the wire version that all nodes must support. It is 0 for the routes of guest carts, which a node serves even
 	// before it knows the others.
 	since uint64
+
+	// ownerSince is the wire version that an owner needs to be sent the request. If no owner has it, the node serves the request itself.
+	ownerSince uint64
 }
 
 // dependencies is the set of slow systems that a request may wait for, in addition to the carts.
@@ -53,7 +56,7 @@ const (
 	onlyBody stored = iota
 	newCart
 	pathValue
-	copyOfCart  // in the ledger
+	copyOfCart  // if it responds with 201
 	onlyAttempt // a payment attempt, which has a quota of its own; the body is not stored
 	nothing     // not even the body
 )

@@ -134,8 +134,8 @@ func (out *rendering) writeNotModified(w http.ResponseWriter) {
 }
 
 // send writes the status and body, using gzip if the body is large and the client accepts it. A 201 response is never
-// compressed: a new cart's body contains its token, and limitWrites charges for a new checkout by the length of the
-// response.
+// compressed: a new cart's body contains its token, and limitWrites charges for a new checkout or a restored cart by
+// the length of the response.
 func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
 	h := w.Header()
 	body := out.body

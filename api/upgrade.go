@@ -40,5 +40,6 @@ func namesRegions(r *http.Request) bool {
 
 // ownerSupports reports whether r can be forwarded to owner. An older owner may have rejoined since r was admitted.
 func ownerSupports(owner Owner, r *http.Request) bool {
-	return owner.Wire() >= max(endpointOf(r).since, wire.Base)
+	e := endpointOf(r)
+	return owner.Wire() >= max(e.since, e.ownerSince, wire.Base)
 }

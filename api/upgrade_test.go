@@ -64,6 +64,7 @@ func TestOnlyGuestCartsAreServedUntilTheClusterIsKnown(t *testing.T) {
 		"POST " + cartsRoute, "GET " + cartRoute, "PATCH " + cartRoute, "DELETE " + cartRoute,
 		"POST " + lineItemsRoute, "DELETE " + lineItemsRoute, "PATCH " + lineItemRoute, "DELETE " + lineItemRoute,
 		"PUT " + codeRoute, "DELETE " + codeRoute, "POST " + operationsRoute, "GET " + eventsRoute, "POST " + ticketsRoute,
+		"POST " + restoreRoute,
 	}
 	var known atomic.Uint64
 	known.Store(wire.Base)

@@ -360,7 +360,8 @@ func (w *walk) checkResponse(c call) {
 		Token   string
 		Within  *client.Cart `json:"cart"`
 		Results []client.OperationResult
-		Report  client.MergeReport `json:"merge_report"`
+		Report  client.MergeReport   `json:"merge_report"`
+		Link    client.RestoreReport `json:"restore_report"`
 		Quote   client.Quote
 	}
 	decoder := json.NewDecoder(bytes.NewReader(a.body))

@@ -16,9 +16,13 @@ import (
 func (s *Service) Edit(
 	ctx context.Context, id rules.ID, a Access, want store.Durability, edit func(rules.Editor, *crdt.State) (rules.Outcome, error),
 ) (Result, error) {
+	return s.edit(ctx, &Request{Cart: id, Access: a, Durability: want}, edit)
+}
+
+// edit is [Service.Edit] for a request that may have a context.
+func (s *Service) edit(ctx context.Context, q *Request, edit editFunc) (Result, error) {
 	live := s.pricing.newStrictLookups()
 	defer live.finish()
-	q := &Request{Cart: id, Access: a, Durability: want}
 	for {
 		result, err := s.writeOrCreate(ctx, q, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
 			return live.review(edit(live.attach(by), from))

@@ -184,6 +184,8 @@ func setContext(body any, h http.Header) {
 		body.Context = seen
 	case *MergedCart:
 		body.Context = seen
+	case *RestoredCart:
+		body.Context = seen
 	case *QuotedCart:
 		body.Context = seen
 	case *OperationResults:

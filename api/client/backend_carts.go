@@ -86,6 +86,11 @@ func (b *BackEnd) CreateToken(ctx context.Context, id CartID, editors ...Request
 	return fetch[IssuedToken](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/tokens", []string{id}, nil, editors})
 }
 
+// RestoreCart copies the lines of a reminder link's cart into the shopper's cart id. It is safe to repeat.
+func (b *BackEnd) RestoreCart(ctx context.Context, id CartID, body CartRestore, editors ...RequestEditorFn) (*RestoredCart, error) {
+	return fetch[RestoredCart](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/restore", []string{id}, body, editors})
+}
+
 // CreateTicket issues a ticket with which a browser can open a cart's event stream.
 func (b *BackEnd) CreateTicket(ctx context.Context, id CartID, editors ...RequestEditorFn) (*Ticket, error) {
 	return fetch[Ticket](ctx, b, call{http.MethodPost, "/v1/carts/{cart_id}/events/tickets", []string{id}, nil, editors})

@@ -54,6 +54,13 @@ const (
 	ExplainedEntryKindSet ExplainedEntryKind = "set"
 )
 
+// Defines values for LeftOutReason.
+const (
+	LeftOutReasonCartFull   LeftOutReason = "cart_full"
+	LeftOutReasonFixedPrice LeftOutReason = "fixed_price"
+	LeftOutReasonNotForSale LeftOutReason = "not_for_sale"
+)
+
 // Defines values for OperationType.
 const (
 	OperationTypeAdd       OperationType = "add"
@@ -84,6 +91,15 @@ const (
 // Defines values for ReadinessStatus.
 const (
 	ReadinessStatusOk ReadinessStatus = "ok"
+)
+
+// Defines values for RestoreStatus.
+const (
+	RestoreStatusEmpty         RestoreStatus = "empty"
+	RestoreStatusInvalid       RestoreStatus = "invalid"
+	RestoreStatusMerged        RestoreStatus = "merged"
+	RestoreStatusOtherCurrency RestoreStatus = "other_currency"
+	RestoreStatusRestored      RestoreStatus = "restored"
 )
 
 // Defines values for Severity.
@@ -329,6 +345,12 @@ type CartPatch struct {
 	//
 	// Example: standard
 	ShippingOption *string `json:"shipping_option,omitempty"`
+}
+
+// CartRestore The reminder link to open.
+type CartRestore struct {
+	// Code The ID of the linked cart, a dot, and a token of that cart.
+	Code string `json:"code"`
 }
 
 // CartState The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
@@ -783,6 +805,25 @@ type IssuedToken struct {
 	Token string `json:"token"`
 }
 
+// LeftOutLineItem A linked line that was not copied.
+type LeftOutLineItem struct {
+	Options map[string]string `json:"options"`
+
+	// Reason - `not_for_sale`: the catalog does not sell the product.
+	// - `fixed_price`: the shopper's cart has the line at a back end's price, which must not spread to more units.
+	// - `cart_full`: the line would exceed one of the cart's limits.
+	Reason LeftOutReason `json:"reason"`
+
+	// SKU Example: SAMPLE-TEE
+	SKU   string  `json:"sku"`
+	Title *string `json:"title"`
+}
+
+// LeftOutReason - `not_for_sale`: the catalog does not sell the product.
+// - `fixed_price`: the shopper's cart has the line at a back end's price, which must not spread to more units.
+// - `cart_full`: the line would exceed one of the cart's limits.
+type LeftOutReason string
+
 // LineItem One product with one choice of options in a cart or checkout.
 type LineItem struct {
 	// Adjustable Present in a cart if a back end priced the line and lets the shopper change its quantity.
@@ -1090,7 +1131,8 @@ type Obstacles struct {
 	// Messages The messages that a quote and the opening of a checkout would return, and these errors:
 	//
 	// - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
-	// - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+	// - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`. This is only a
+	//   warning if the payment is managed and not processing, because `pay` then replaces it.
 	// - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
 	//   payments may then be missing from the response.
 	// - `payment_unavailable`: this node's latest call to create a payment, for any cart, failed within the last 15
@@ -1548,6 +1590,97 @@ type RemovedLineItem struct {
 	Options  map[string]string `json:"options"`
 	SKU      string            `json:"sku"`
 	Title    *string           `json:"title"`
+}
+
+// RestoreReport What a reminder link has brought. Tell the shopper if `status` is not `restored`, or `left_out` is not empty.
+type RestoreReport struct {
+	// Copied The IDs of the lines that got units.
+	Copied []string `json:"copied"`
+
+	// LeftOut The linked lines whose units could not be copied. The next opening tries them again.
+	LeftOut []LeftOutLineItem `json:"left_out"`
+
+	// Status - `restored`: the link works. Nothing is copied if it was opened before, or if the shopper already has its cart.
+	// - `invalid`: the code is wrong or has expired, or its cart is gone.
+	// - `empty`: the linked cart has no lines.
+	// - `merged`: the linked cart's guest has logged in, so its lines are in that customer's cart.
+	// - `other_currency`: the linked cart has another currency than the shopper's.
+	Status RestoreStatus `json:"status"`
+}
+
+// RestoreStatus - `restored`: the link works. Nothing is copied if it was opened before, or if the shopper already has its cart.
+// - `invalid`: the code is wrong or has expired, or its cart is gone.
+// - `empty`: the linked cart has no lines.
+// - `merged`: the linked cart's guest has logged in, so its lines are in that customer's cart.
+// - `other_currency`: the linked cart has another currency than the shopper's.
+type RestoreStatus string
+
+// RestoredCart A shopper's cart after a reminder link was opened, with a report.
+type RestoredCart struct {
+	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
+	BillingAddress *Address `json:"billing_address,omitempty"`
+
+	// Context identifies this version of the cart; see [Seen]. It is empty unless a [BackEnd] returned the cart.
+	Context   string    `json:"-"`
+	CreatedAt time.Time `json:"created_at"`
+
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
+	//
+	// Example: EUR
+	Currency string `json:"currency"`
+
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
+	CustomerID *string `json:"customer_id"`
+
+	// DiscountCodes Up to 50 discount codes, in byte order.
+	DiscountCodes []string `json:"discount_codes"`
+	Email         *string  `json:"email"`
+
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
+	ExpiresAt time.Time `json:"expires_at"`
+
+	// ID The ID of the cart: 128 unguessable bits in base64url.
+	ID string `json:"id"`
+
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
+	LineItems []LineItem `json:"line_items"`
+
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
+
+	// RestoreReport What a reminder link has brought. Tell the shopper if `status` is not `restored`, or `left_out` is not empty.
+	RestoreReport RestoreReport `json:"restore_report"`
+
+	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
+	ShippingAddress *Address `json:"shipping_address,omitempty"`
+
+	// ShippingOption The `id` of the shipping option that the shopper chose.
+	ShippingOption *string `json:"shipping_option,omitempty"`
+
+	// State The state of a cart. Only back office endpoints and a back end's removals return carts that are not `active`.
+	State CartState `json:"state"`
+
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
+	Subtotal Money `json:"subtotal"`
+
+	// TotalQuantity The total number of units in all lines.
+	TotalQuantity int64     `json:"total_quantity"`
+	UpdatedAt     time.Time `json:"updated_at"`
+
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // SalesLimit The sales limit of a product, and how much of it is taken.
@@ -2311,7 +2444,8 @@ type ClientInterface interface {
 	// MergeCartWithBody Merge a guest cart
 	//
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+	// that a reminder link has copied between the carts count once.
 	//
 	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -2334,7 +2468,8 @@ type ClientInterface interface {
 	// MergeCart Merge a guest cart
 	//
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+	// that a reminder link has copied between the carts count once.
 	//
 	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -3119,7 +3254,8 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 // MergeCartWithBody Merge a guest cart
 //
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+// that a reminder link has copied between the carts count once.
 //
 // Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 // `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -3152,7 +3288,8 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 // MergeCart Merge a guest cart
 //
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+// that a reminder link has copied between the carts count once.
 //
 // Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 // `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -4980,7 +5117,8 @@ type ClientWithResponsesInterface interface {
 	// MergeCartWithBodyWithResponse Merge a guest cart
 	//
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+	// that a reminder link has copied between the carts count once.
 	//
 	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -5003,7 +5141,8 @@ type ClientWithResponsesInterface interface {
 	// MergeCartWithResponse Merge a guest cart
 	//
 	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+	// that a reminder link has copied between the carts count once.
 	//
 	// Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 	// `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -6296,7 +6435,8 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 // MergeCartWithBodyWithResponse Merge a guest cart
 //
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+// that a reminder link has copied between the carts count once.
 //
 // Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 // `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
@@ -6325,7 +6465,8 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 // MergeCartWithResponse Merge a guest cart
 //
 // Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+// that a reminder link has copied between the carts count once.
 //
 // Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
 // `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried

@@ -196,6 +196,63 @@ func (c *ClientWithResponses) QuoteCartWithResponse(ctx context.Context, cartID 
 	return response, nil
 }
 
+// RestoreCartResponse is the response of [ClientWithResponses.RestoreCartWithResponse].
+type RestoreCartResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *RestoredCart
+	JSON201      *RestoredCart
+}
+
+// Status returns HTTPResponse.Status.
+func (r RestoreCartResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r RestoreCartResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// RestoreCartWithResponse Open a reminder link
+//
+// Copies the lines and discount codes of a link's cart into the shopper's own cart, which the path names. The lines get the
+// catalog's prices, and new ones get their metadata. No line rises above its linked quantity. Stock is left to the quote.
+//
+// The linked cart does not change, and its holder learns nothing. Each of its units is copied only once, even if the copy has
+// been bought or removed, so the request is safe to repeat. A login that merges both carts counts those units once too.
+//
+// If the link cannot be used, the response is 200 and its `restore_report` says why. A 404 or 410 concerns the shopper's own
+// cart.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/carts/{cart_id}/restore (the `RestoreCart` operationId).
+func (c *ClientWithResponses) RestoreCartWithResponse(ctx context.Context, cartID CartID, body CartRestore, reqEditors ...RequestEditorFn) (*RestoreCartResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "POST", expand("/v1/carts/{cart_id}/restore", cartID), body, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &RestoreCartResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest RestoredCart
+		if err := runtime.JSONUnmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 201:
+		var dest RestoredCart
+		if err := runtime.JSONUnmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON201 = &dest
+
+	}
+
+	return response, nil
+}
+
 // CreateTokenResponse is the response of [ClientWithResponses.CreateTokenWithResponse].
 type CreateTokenResponse struct {
 	Body         []byte

@@ -295,6 +295,8 @@ type Request struct {
 	IfAbsent    bool     // no step's target (its code, its required line, or else the cart) may exist
 	Key         string   // optional idempotency key, scoped to this cart
 	Steps       []Step
+
+	ownKeys bool // the steps are no retries of a merged guest cart's, even if their keys are equal
 }
 
 // Step is one command of a request.

@@ -163,12 +163,12 @@ func (by Editor) Swept(s *State) *State {
 	return s
 }
 
-// Outline returns s without its contents: the lines, discount codes, operation ids and client registers. An outline is small,
-// and still shows whose cart it is and how it was merged. It must not be stored, and [Moment.Purged] does not apply to it.
+// Outline returns s without its contents: the lines, discount codes, operation ids, receipts and client registers. An outline is
+// small, and still shows whose cart it is and how it was merged. It must not be stored, and [Moment.Purged] does not apply to it.
 func Outline(s *State) *State {
 	outline := &State{VV: s.VV, Lifetime: s.Lifetime, Erased: s.Erased}
 	for _, r := range s.Registers {
-		if !isClientRegister(r) {
+		if !isClientRegister(r) && r.Name != registerReceipts {
 			outline.Registers = append(outline.Registers, r)
 		}
 	}

@@ -53,7 +53,7 @@ const twinGuests = 3
 
 func (e *edit) guestIDs(q *Request) (all guestIDs) {
 	hasClientKey := q.Key != "" && !KeyDrawn(q.Key)
-	if !hasClientKey && !slices.ContainsFunc(q.Steps, func(s Step) bool { return s.Key != "" }) {
+	if q.ownKeys || !hasClientKey && !slices.ContainsFunc(q.Steps, func(s Step) bool { return s.Key != "" }) {
 		return nil
 	}
 	for _, guest := range Guests(e.state, e.Now.Add(-RetryWindow)) {

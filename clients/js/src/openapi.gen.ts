@@ -91,8 +91,8 @@ export interface paths {
          *     that context. `HEAD` behaves like `GET` without the response body.
          *
          *     If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. This
-         *     applies to all endpoints except event streams. Only the lines are compressed, separately for each cart, so the
-         *     response length does not leak the contents of other fields.
+         *     applies to all endpoints except event streams and the feed of changes. Only the lines are compressed, separately
+         *     for each cart, so the response length does not leak the contents of other fields.
          */
         get: operations["GetCart"];
         put?: never;
@@ -429,6 +429,39 @@ export interface paths {
          *     Requires an API key with the `storefront` scope.
          */
         post: operations["CreateToken"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/carts/{cart_id}/restore": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Open a reminder link
+         * @description Copies the lines and discount codes of a link's cart into the shopper's own cart, which the path names. The lines get the
+         *     catalog's prices, and new ones get their metadata. No line rises above its linked quantity. Stock is left to the quote.
+         *
+         *     The linked cart does not change, and its holder learns nothing. Each of its units is copied only once, even if the copy has
+         *     been bought or removed, so the request is safe to repeat. A login that merges both carts counts those units once too.
+         *
+         *     If the link cannot be used, the response is 200 and its `restore_report` says why. A 404 or 410 concerns the shopper's own
+         *     cart.
+         */
+        post: operations["RestoreCart"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1053,10 +1086,12 @@ export interface paths {
         /**
          * Merge a guest cart
          * @description Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
-         *     removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
+         *     removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once. Units
+         *     that a reminder link has copied between the carts count once.
          *
-         *     Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
-         *     before it learns of the merge, that write is carried over automatically.
+         *     Afterward, requests for the guest cart return 410 `cart-merged`, except for a back end's removals with a
+         *     `Cart-Context`. If a node accepts a write to the guest cart before it learns of the merge, that write is carried
+         *     over automatically.
          *
          *     Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
          *     422 `size-limit`, only if the result would be more than twice the maximum cart size.
@@ -1192,8 +1227,8 @@ export interface paths {
          *     that ID is merged into several customers, each covers the checkouts that led up to its merge. Checkouts that it opens
          *     after its last merge are uncertain.
          *
-         *     A merged cart returns 410 `cart-merged` until it expires. So does a request to merge it into a third customer's
-         *     cart, or to merge another cart into it.
+         *     A merged cart returns 410 `cart-merged` until it expires, except for a back end's removals with a `Cart-Context`.
+         *     So does a request to merge it into a third customer's cart, or to merge another cart into it.
          *
          *     Requires an API key with the `storefront` scope, without `Cart-Customer`.
          */
@@ -1670,6 +1705,49 @@ export interface components {
         MergedCart: components["schemas"]["Cart"] & {
             merge_report: components["schemas"]["MergeReport"];
         };
+        /** @description The reminder link to open. */
+        CartRestore: {
+            /** @description The ID of the linked cart, a dot, and a token of that cart. */
+            code: string;
+        };
+        /** @description A shopper's cart after a reminder link was opened, with a report. */
+        RestoredCart: components["schemas"]["Cart"] & {
+            restore_report: components["schemas"]["RestoreReport"];
+        };
+        /** @description What a reminder link has brought. Tell the shopper if `status` is not `restored`, or `left_out` is not empty. */
+        RestoreReport: {
+            status: components["schemas"]["RestoreStatus"];
+            /** @description The IDs of the lines that got units. */
+            copied: string[];
+            /** @description The linked lines whose units could not be copied. The next opening tries them again. */
+            left_out: components["schemas"]["LeftOutLineItem"][];
+        };
+        /**
+         * @description - `restored`: the link works. Nothing is copied if it was opened before, or if the shopper already has its cart.
+         *     - `invalid`: the code is wrong or has expired, or its cart is gone.
+         *     - `empty`: the linked cart has no lines.
+         *     - `merged`: the linked cart's guest has logged in, so its lines are in that customer's cart.
+         *     - `other_currency`: the linked cart has another currency than the shopper's.
+         * @enum {string}
+         */
+        RestoreStatus: "restored" | "invalid" | "empty" | "merged" | "other_currency";
+        /** @description A linked line that was not copied. */
+        LeftOutLineItem: {
+            /** @example SAMPLE-TEE */
+            sku: string;
+            options: {
+                [key: string]: string;
+            };
+            title: string | null;
+            reason: components["schemas"]["LeftOutReason"];
+        };
+        /**
+         * @description - `not_for_sale`: the catalog does not sell the product.
+         *     - `fixed_price`: the shopper's cart has the line at a back end's price, which must not spread to more units.
+         *     - `cart_full`: the line would exceed one of the cart's limits.
+         * @enum {string}
+         */
+        LeftOutReason: "not_for_sale" | "fixed_price" | "cart_full";
         /** @description The customer whose carts to merge. */
         CustomerMerge: {
             /** @description The ID of the customer whose carts are merged and closed. Must not be empty. */
@@ -1750,7 +1828,8 @@ export interface components {
              * @description The messages that a quote and the opening of a checkout would return, and these errors:
              *
              *     - `cart_empty`, `cart_expired`, `cart_merged`: the cart has nothing to order.
-             *     - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`.
+             *     - `payment_in_progress`: a payment is pending, so no other can start. See `pending_checkouts`. This is only a
+             *       warning if the payment is managed and not processing, because `pay` then replaces it.
              *     - `checkout_unavailable`: no checkout can open now, for example because the ledger is unreachable. Holds and
              *       payments may then be missing from the response.
              *     - `payment_unavailable`: this node's latest call to create a payment, for any cart, failed within the last 15
@@ -5199,6 +5278,117 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    RestoreCart: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. No node then returns an older state, and a write affects only those changes. For example,
+                 *     removing a line keeps any units that another client added in the meantime.
+                 *
+                 *     Send one write at a time for each cart. Two writes with the same context are merged as if they came from two
+                 *     devices, so "set 3, remove" leaves 3. If you cannot wait, omit this header while an earlier write is unanswered.
+                 *     A node then applies the writes in the order in which they reach it.
+                 *
+                 *     A node that lacks those changes waits up to 250 ms for them, or up to 450 ms while it asks other regions. It
+                 *     then returns 503 `context-unavailable`. If that error persists, you can retrieve the cart without this header. A
+                 *     malformed context, or one from another cart, returns 400. A context from before a customer's cart expired is not
+                 *     waited for.
+                 * @example AXQ0xVoBq3LzGm8CAQ
+                 */
+                "Cart-Context"?: components["parameters"]["CartContext"];
+                /**
+                 * @description The durability that the write must reach before the server responds.
+                 *
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `zones=2`: like `default`, and nodes in two zones or PostgreSQL hold the write and all changes that it depends on.
+                 *       A node's own file never counts.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require several, list them in this order, as in `zones=2; regions=2`. If you omit the header, the node's
+                 *     `--durability` setting applies. After a lost region has been forgotten, that setting is lowered to the number of
+                 *     remaining regions.
+                 * @example default
+                 */
+                "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /**
+                 * @description The ID of the cart. A malformed ID returns 404, like an unknown ID.
+                 * @example VfJ5qRGqkUeRDJYwGD4cRw
+                 */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "code": "VfJ5qRGqkUeRDJYwGD4cRw.0m3Zk7tq1cW9uXbN4hLr8yEaD2sGvJ6pFiTo5KxQeUw"
+                 *     }
+                 */
+                "application/json": components["schemas"]["CartRestore"];
+            };
+        };
+        responses: {
+            /** @description The shopper's cart, which has got no units. */
+            200: {
+                headers: {
+                    "Cart-Context": components["headers"]["CartContext"];
+                    /** @description The version of the shopper's cart. */
+                    ETag?: string;
+                    "Cart-Durability": components["headers"]["CartDurability"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RestoredCart"];
+                };
+            };
+            /** @description The shopper's cart, with the copied units. */
+            201: {
+                headers: {
+                    "Cart-Context": components["headers"]["CartContext"];
+                    /** @description The version of the shopper's cart. */
+                    ETag?: string;
+                    "Cart-Durability": components["headers"]["CartDurability"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RestoredCart"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            410: components["responses"]["Gone"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
