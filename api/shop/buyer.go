@@ -15,7 +15,7 @@ const ledgerTimeout = 2 * time.Second
 
 // noticeSales checks the guest's checkouts for a sale. A sale leaves the buyer's email and addresses in the cart, and the next user
 // of the browser must not see them. If the guest has bought everything, noticeSales retires the cart and returns nil. If lines
-// remain, it deletes those details.
+// remain, it deletes those details. If the cart has changed elsewhere and a checkout cannot be read, it hides them meanwhile.
 func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownCart, error) {
 	if len(own.LineItems) == 0 && len(g.Whole) > 0 {
 		checkouts, unknown, err := readCheckouts(ctx, own, g.Whole)
@@ -38,6 +38,7 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 	}
 	// A merge is the last chance to delete the details, so a checkout that may have been paid then counts as a sale.
 	isMerging := s.customer != ""
+	s.hidesDetails = !isMerging && len(undecided) > 0 && own.Context != s.cookies.context(own.contextID)
 	if isMerging && len(undecided) > 0 {
 		if err := s.deleteDetails(ctx, own, withDetailsOf(own.Cart, undecided[0])); err != nil {
 			return nil, err
@@ -60,6 +61,16 @@ func (s *Shopper) noticeSales(ctx context.Context, g guest, own *ownCart) (*ownC
 		s.cookies.save(g)
 	}
 	return own, nil
+}
+
+// conceal returns cart without the details that may be those of an earlier buyer.
+func (s *Shopper) conceal(cart *client.Cart) *client.Cart {
+	if !s.hidesDetails {
+		return cart
+	}
+	shown := *cart
+	shown.Email, shown.Note, shown.ShippingOption, shown.ShippingAddress, shown.BillingAddress = nil, nil, nil, nil, nil
+	return &shown
 }
 
 // mayBePaid reports whether a checkout's payment has succeeded, is being processed, or has an unknown status. It settles the payment

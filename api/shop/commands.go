@@ -93,7 +93,7 @@ func (s *Shopper) write(ctx context.Context, key string, send command) (*client.
 	s.wrote(own, cart)
 	s.recordProgress()
 	s.show(cart)
-	return cart, nil
+	return s.conceal(cart), nil
 }
 
 // writeAsShown is like write, for a command that can remove units. The command affects only the units that the form's page showed.
@@ -126,5 +126,7 @@ func (s *Shopper) loadForWriting(ctx context.Context, key string) (*ownCart, err
 // wrote records the response to a write.
 func (s *Shopper) wrote(own *ownCart, cart *client.Cart) {
 	own.Cart = cart
-	s.cookies.saveContext(own.contextID, cart.Context)
+	if !s.hidesDetails { // the next request must still notice that the cart has changed elsewhere
+		s.cookies.saveContext(own.contextID, cart.Context)
+	}
 }

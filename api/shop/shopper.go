@@ -28,6 +28,8 @@ type Shopper struct {
 	shown    formState // the cart or quote last returned to the caller
 	commands int       // the number of keys that nextKey has returned
 	created  string    // the ID of the guest cart that this shopper has created, if any
+
+	hidesDetails bool // the guest's cart may have been sold; see [Shopper.noticeSales]
 }
 
 // An ownCart is the shopper's cart and a client that may change it.
@@ -50,7 +52,7 @@ func (s *Shopper) Cart(ctx context.Context) (*client.Cart, error) {
 	if s.shown.Opening == nil { // keep the quote if the page also reads the cart, for example for a badge
 		s.show(own.Cart)
 	}
-	return own.Cart, nil
+	return s.conceal(own.Cart), nil
 }
 
 // Quote is like [Shopper.Cart], but brings the prices up to date, and adds the total with its discounts, shipping and tax. Show the
@@ -80,6 +82,9 @@ func (s *Shopper) Quote(ctx context.Context, lineItemIDs ...string) (*client.Quo
 	}
 	quote := quoted.Quote
 	s.shown = formState{CartID: quoted.ID, Context: quoted.Context, Opening: &opening{quote.ID, quote.Total, quote.LineItemIDs}}
+	if s.hidesDetails {
+		quoted.Email, quoted.Note, quoted.ShippingOption, quoted.ShippingAddress, quoted.BillingAddress = nil, nil, nil, nil, nil
+	}
 	return quoted, nil
 }
 

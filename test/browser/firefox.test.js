@@ -4,7 +4,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { firefox } from 'playwright-core';
+import { checkBackButton, playwrightDriver } from './back-button.js';
 import { orderInGerman } from './german.js';
+import { server } from './harness.js';
 
 /** Turns off the background services that Playwright's own preferences leave on. */
 const quiet = {
@@ -36,7 +38,7 @@ const proxiedTo = (/** @type {number} */ port) => ({
   'network.proxy.failover_direct': false,
 });
 
-test('a customer orders in Firefox', { timeout: 180_000 }, async (t) => {
+test('a customer orders in Firefox, and Back does not restore the input after a logout', { timeout: 180_000 }, async (t) => {
   // This proxy forwards nothing, so that a later Firefox with a new background service cannot reach the network either.
   const attempts = [];
   const proxy = createServer((socket) => socket.on('error', () => {}).once('data', (request) => {
@@ -57,6 +59,8 @@ test('a customer orders in Firefox', { timeout: 180_000 }, async (t) => {
   const errors = [];
   page.on('pageerror', (error) => errors.push(error.message));
   await orderInGerman(page);
+  await page.close();
+  await checkBackButton(playwrightDriver(await browser.newPage(), server));
   assert.deepEqual(errors, []);
   assert.deepEqual(attempts, [], `Firefox made background requests; turn off their services: ${attempts}`);
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash, randomUUID } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { checkBackButton, playwrightDriver } from './back-button.js';
 import { checkAccessibility, defaultTimeout, eventually, inBrowser, server } from './harness.js';
 import { expectText } from './shop.js';
 import { button, cartOf, desktop, expectCount, expectTotal, field, jwtFor, node, open, panel, script, shopDir, withDrawer, withInline } from './static.js';
@@ -315,60 +316,7 @@ inBrowser('the Back button does not undo a login or a logout', options, async (p
   }
 });
 
-const withReminder = ({ id, token }) => script.replace('data-', `data-reminder="${id}.${token}" data-`);
-
-/** Creates a guest's cart with mugs. */
-async function abandonedCart({ request }, quantity) {
-  const { id, token } = await (await request.post(`${node}/v1/carts`, { data: { currency: 'EUR', line_items: [{ sku: 'MUG', quantity }] } })).json();
-  const call = async (method, path, data) => (await request.fetch(`${node}/v1/carts/${id}${path}`, { method, data, headers: { 'Cart-Token': token } })).json();
-  return { id, token, call };
+for (const [kind, extension] of Object.entries({ cached: 'htm', rendered: 'html' })) {
+  inBrowser(`after a logout, Back does not restore the customer's input in a ${kind} page`, options, (page) =>
+    checkBackButton(playwrightDriver(page, server), extension));
 }
-
-inBrowser("a reminder link fills an empty cart, but leaves a guest's lines alone", options, async (page) => {
-  for (const quantity of [3, 5]) {
-    await open(page, withInline, { head: withReminder(await abandonedCart(page, quantity)) });
-    await expectTotal(page, '€42.00');
-    await page.goto(server);
-    await expectCount(page, 3);
-  }
-});
-
-for (const shopper of ['guest', 'customer']) {
-  inBrowser(`the sender of a reminder link does not see what a ${shopper} enters`, options, async (page) => {
-    const sent = await abandonedCart(page, 2);
-    await sent.call('PUT', '/discount-codes/WELCOME10');
-    await sent.call('PATCH', '', { email: 'sender@shop.example' });
-    const login = loginTag(shopper === 'customer' && jwtFor(randomUUID()));
-    await open(page, withInline, { head: login + withReminder(sent) });
-    await expectCount(page, 2);
-    await eventually(async () => assert.deepEqual((await cartOf(page)).discount_codes, ['WELCOME10']));
-    assert.equal(await field(page, 'Email').inputValue(), '');
-
-    await field(page, 'Email').fill('ada@shop.example');
-    await field(page, 'Email').blur();
-    await eventually(async () => assert.deepEqual([(await cartOf(page)).email, (await viewOf(page)).pending], ['ada@shop.example', 0]));
-    assert.equal((await sent.call('GET', '')).email, 'sender@shop.example');
-  });
-}
-
-inBrowser('a reload does not bring back the lines of a reminder link', options, async (page) => {
-  const sent = await abandonedCart(page, 2);
-  await open(page, withInline, { head: withReminder(sent) });
-  await page.getByRole('button', { name: /^Remove/ }).click();
-  await expectCount(page, 0);
-
-  await Promise.all([page.waitForEvent('requestfinished', (request) => request.url().endsWith(sent.id)), page.reload()]);
-  await button(page, 'Add to cart').click();
-  await expectTotal(page, '€14.00');
-});
-
-inBrowser('a reminder link leaves the browser on the cart that it is about', options, async (page) => {
-  await open(page, withInline);
-  await button(page, 'Add to cart').click();
-  await expectTotal(page, '€14.00');
-  const key = await page.evaluate(async (node) => (await (await import(`${node}/cartd.js`)).cart).key, node);
-
-  await open(page, withInline, { head: withReminder(key) });
-  await expectTotal(page, '€14.00');
-  assert.equal((await cartOf(page)).id, key.id);
-});

@@ -179,6 +179,50 @@ inBrowser('the form is empty in a tab that added a product during the payment', 
   await expectEmptyForm(tab, visit.device);
 });
 
+inBrowser("the next guest does not see the buyer's details, even if the sale cannot be read at first", offline, async (page) => {
+  const visit = await atBankWithSavedLine(page);
+  await payInApp(visit.payments[0]);
+  await expectLines(visit.device, ['1 WRAP saved']);
+
+  await page.route('**/v1/checkouts/**', (route) => route.abort());
+  await page.goto(visit.path);
+  await inClient(page, (cart) => cart.add({ sku: 'MUG' })); // The cart has as many units as before the sale.
+  await page.reload();
+  await expectLines(() => cartOf(page), ['1 MUG', '1 WRAP saved']);
+  for (const name of ['email', 'line1']) assert.equal(await control(page, name).inputValue(), '');
+  assert.equal(await inClient(page, (cart) => cart.checkout().then(() => 'opened', () => 'refused')), 'refused');
+
+  await page.unrouteAll();
+  await expectEmptyForm(page, visit.device);
+});
+
+inBrowser('a guest gets the details back once an open checkout can be read', offline, async (page) => {
+  const visit = await atBankWithSavedLine(page);
+  await page.route('**/v1/checkouts/**', (route) => route.abort());
+  await page.goto(visit.path);
+  await expectValue(control(page, 'line1'), '');
+  await page.unrouteAll();
+  await expectValue(control(page, 'line1'), 'Unter den Linden 1');
+  await expectTotal(page, '€18.90');
+});
+
+inBrowser('on a phone, the notice about the connection is in view beside the lines', { ...offline, ...phone }, async (page) => {
+  await fillCart(new Visit(page, { attributes: 'inline', fields: 'auto' }), ['MUG', 'WRAP', 'BOWL']);
+  await page.route(`${node}/v1/**`, (route) => route.abort());
+  await button(page, 'Increase quantity of Stoneware mug').click();
+  await expectInView(page.getByText('We cannot reach the shop'));
+  await expectInView(orderButton(page));
+  await checkAccessibility(page, 'shopper-offline-phone');
+});
+
+inBrowser('on a phone, a rejected quantity is explained in view', { ...phone, expected: /\b422\b/ }, async (page) => {
+  await fillCart(new Visit(page, { attributes: 'inline', fields: 'auto' }), ['MUG', 'WRAP', 'BOWL']);
+  const json = { type: '/problems/quantity-limit', status: 422, detail: '' };
+  await page.route('**/operations', (route) => route.fulfill({ status: 422, json, headers: { 'Access-Control-Allow-Origin': '*' } }));
+  await button(page, 'Increase quantity of Stoneware mug').click();
+  await expectInView(alert(page));
+});
+
 inBrowser('a guest whose payment fails keeps the details, even after removing a line', desktop, async (page) => {
   const visit = await atBankWithSavedLine(page);
   await visit.return({ state: 'failed' });

@@ -21,13 +21,14 @@ export const script = `<script type="module" src="${node}/cartd.js" data-currenc
 export const withDrawer = '<cartd-add sku="MUG">Add to cart</cartd-add> <cartd-count></cartd-count> <cartd-cart checkout-url="/pay"></cartd-cart>';
 export const withInline = withDrawer.replace('checkout-url', 'inline checkout-url');
 
-/** Shows a page without any CSS, which the example's back end serves. */
-export async function open(page, body, { head = script, lang = 'en', extension = 'html' } = {}) {
-  const name = `${randomUUID()}.${extension}`;
-  writeFileSync(`${shopDir}/public/${name}`, `<!doctype html><html lang="${lang}"><meta charset="utf-8"><meta name="color-scheme" content="light dark">
+/** Writes a page without any CSS, which the example's back end serves, and returns its path. */
+export function writePage(body, { head = script, lang = 'en', extension = 'html', name = `/${randomUUID()}.${extension}` } = {}) {
+  writeFileSync(`${shopDir}/public${name}`, `<!doctype html><html lang="${lang}"><meta charset="utf-8"><meta name="color-scheme" content="light dark">
     <meta name="viewport" content="width=device-width"><title>Shop</title><link rel="icon" href="/images/mug.svg">${head}<main><h1>Shop</h1>${body}</main>`);
-  await page.goto(`/${name}`);
+  return name;
 }
+
+export const open = (page, body, options) => page.goto(writePage(body, options));
 
 export const query = (sql) => execFileSync('sqlite3', ['-cmd', '.timeout 30000', `${shopDir}/data/shop.db`, sql], { encoding: 'utf8' }).split('\n').filter(Boolean);
 

@@ -30,7 +30,8 @@ func TestStaticShopWithOwnPayments(t *testing.T) {
 		// The random test sells downloads, which need no address.
 		"    add_shipping(response,", "    if not cart[\"line_items\"][0][\"sku\"].startswith(\"EBOOK\"):\n        add_shipping(response,",
 	}
-	runStaticShop(t, []string{ownPayments}, changes, "own-payments", "elements", "availability", "cart", "checkout", "missing-total", "identity", "firefox")
+	runStaticShop(t, []string{ownPayments}, changes, "own-payments", "elements", "availability", "cart", "checkout", "missing-total", "identity",
+		"reminder", "firefox")
 }
 
 // runStaticShop starts a copy of examples/static with its own script, and runs the files <suite>.test.js. The copy also has

@@ -1,6 +1,7 @@
 // Tests the elements in WebKit, with its back/forward cache. NAVIGATIONS sets the length of the walk, and SEED its steps.
 import assert from 'node:assert/strict';
 import { createHash, randomInt } from 'node:crypto';
+import { checkBackButton } from './back-button.js';
 import { purchase } from './remote-purchase.js';
 import { node } from './static.js';
 import { inWebKit } from './webkit.js';
@@ -84,3 +85,17 @@ inWebKit(`no add is lost, doubled or stuck in ${navigations} navigations with SE
   console.log(`${shown} adds were shown, and ${restored} pages came from the back/forward cache`);
   assert.ok(restored > 0, 'the back/forward cache was not used');
 });
+
+inWebKit("after a logout, Back does not restore the customer's input", (tab) => checkBackButton({
+  go: (path) => tab.leave((_, path) => location.assign(path), path),
+  back: () => tab.leave(() => history.back()),
+  evaluate: (step) => tab.run(step),
+  add: () => tab.run(async ({ press, total }) => {
+    await press('button', 'Add to cart');
+    await total('€');
+  }),
+  fill: () => tab.run(async ({ press, type }) => {
+    await type('[name=greeting]', 'For Bea');
+    await press('[name=consent]');
+  }),
+}));

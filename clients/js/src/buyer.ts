@@ -3,7 +3,16 @@ import type { CartPatch, Checkout, CurrentCart, PayResult } from './types.js';
 
 const details = ['email', 'shipping_address', 'billing_address', 'shipping_option', 'note'] as const;
 
+/** The fields of a cart without any details. */
+export const noDetails = Object.fromEntries(details.map((name) => [name, null]));
+
+/** Reports whether a checkout's cart has had a sale, through this checkout or another. */
+export const sold = (checkout: Partial<Checkout>): boolean => checkout.state === 'completed' || !!checkout.sold_by;
+
 export const awaitsPayment = ({ payment }: Partial<Checkout>): boolean => payment?.state === 'pending' || !!payment?.processing;
+
+/** Reports whether a checkout's payment is past, or can no longer begin. */
+export const hasEnded = (checkout: Partial<Checkout>): boolean => sold(checkout) || (checkout.state !== 'open' && !awaitsPayment(checkout));
 
 /** Reports whether the result of `settle` shows that a payment has not taken money and is not being processed. */
 export const isUnpaid = ({ status, checkout }: Partial<PayResult>): boolean =>

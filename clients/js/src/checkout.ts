@@ -87,14 +87,14 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
   const callCheckout = async <T = Checkout>(method: string, id: string, action = '', payload?: object) =>
     call<T>(method, `/checkouts/${encodeURIComponent(id)}${action}`, (await purchases?.keyFor(id)) ?? client.key, {}, payload);
 
-  /** Waits for the pending commands, and rejects unless the cart is then what the page showed before. */
-  const savedAsShown = async () => {
+  /** Waits for `first` and the pending commands, and rejects unless the cart is then what the page showed before. */
+  const savedAsShown = async (first?: () => Promise<void>) => {
     const shown = client.current;
     const edits = new Set(client.pending.filter(isEdit).map((command) => command.operation_id));
     let editRejected = false;
     const listening = new AbortController();
     client.addEventListener('refused', ({ detail }) => (editRejected ||= edits.has(detail.command.operation_id)), { signal: listening.signal });
-    await saved().finally(() => listening.abort());
+    await Promise.resolve(first?.()).then(saved).finally(() => listening.abort());
     if (editRejected || !asShown(shown, client.current)) throw errorOf(notAsShown);
   };
 
@@ -115,7 +115,7 @@ export function checkouts({ client, signal, saved }: Tab, quotes: Selection, req
     async checkout(options?: CheckoutOptions) {
       const shown = client.current;
       let { quote_id, expected_total, quote } = confirmed(options);
-      await savedAsShown();
+      await savedAsShown(purchases?.requireShown);
       const { key, context } = client;
       if (!key) throw errorOf({ type: '/problems/validation-failed', detail: 'The cart is empty.' });
       // A quote's id is valid for one cart, and a login may have moved the shopper to another meanwhile.

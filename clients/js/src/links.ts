@@ -1,4 +1,4 @@
-// What the elements and the server library take from a link to a cart.
+// What the elements and the server library take from a shopping agent's link.
 import { findLine } from './lines.js';
 import type { CurrentCart, Line } from './types.js';
 

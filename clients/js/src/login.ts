@@ -135,7 +135,7 @@ export class Login implements Identity {
   async #asCustomer(url: string, init: RequestInit, customer: HeaderMap, state: State) {
     const { key, queue } = state;
     const enter = (response: Response) => this.#enter(state, customer, response);
-    if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.#readCustomerCart(state));
+    if (!key && queue.every(({ command }) => command.type === 'add')) return enter(await this.#readCustomerCart(state.cart.currency));
     if (key?.token && init.method === 'GET') {
       const asGuest = (method: string, path: string) => this.#send(`${baseURL(this.#options.url)}/v1${path}`, requestInit(method, { 'Cart-Token': key.token! }));
       // The merge waits for the next round, which sends the deletion first.
@@ -151,8 +151,8 @@ export class Login implements Identity {
     return response.status === 410 && (await peek(response)).merged_into ? enter(await this.#merge(state, init)) : response;
   }
 
-  #readCustomerCart({ cart }: State) {
-    return this.request('GET', `/me/cart?currency=${cart.currency}`);
+  #readCustomerCart(currency?: string) {
+    return this.request('GET', `/me/cart?currency=${currency}`);
   }
 
   /**
@@ -164,15 +164,16 @@ export class Login implements Identity {
     if (!key) return;
     const { id, token } = key;
     const known = beforeMerge?.id === id && beforeMerge.context === context ? beforeMerge : undefined;
-    const linesOf = async (read: Promise<Response>) => {
-      const { line_items, merged_into } = await peek(await read);
-      return merged_into ? undefined : line_items;
+    const unmerged = async (read: Promise<Response>): Promise<Partial<Cart>> => {
+      const body = await peek(await read);
+      return body.merged_into ? {} : body;
     };
-    const [customer, guest] = await Promise.all([
-      known?.customer ?? linesOf(this.#readCustomerCart(state)),
-      // The cart of a link has not been read yet.
-      known?.guest ?? cart.line_items ?? (token && linesOf(this.request('GET', `/carts/${id}`, { 'Cart-Token': token }))),
-    ]);
+
+    // A cart that was opened by its key may not have been read yet, so even its currency can be unknown.
+    const isUnread = !known?.guest && !cart.line_items && token;
+    const { line_items, currency = cart.currency } = isUnread ? await unmerged(this.request('GET', `/carts/${id}`, { 'Cart-Token': token })) : cart;
+    const guest = known?.guest ?? line_items;
+    const customer = known?.customer ?? (currency ? (await unmerged(this.#readCustomerCart(currency))).line_items : undefined);
     await this.#tab.access((now) => (now.key?.id === id ? { beforeMerge: { id, context, customer, guest } } : undefined));
   }
 

@@ -62,9 +62,9 @@ export interface State {
   checkouts?: { cart: string; ids: string[]; partial?: string[] };
   /**
    * For a guest cart with checkouts, its number of units when last seen, and the checkouts after whose sale the buyer's
-   * details were deleted. Without `units`, a sale may have happened.
+   * details were deleted. Without `units`, a sale may have happened. The checkouts in `ended` were last seen expired or gone.
    */
-  sales?: { cart: string; units?: number; handled: string[] };
+  sales?: { cart: string; units?: number; handled: string[]; ended?: string[] };
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */
   receipt?: { key: CartKey; ids: string[]; at: number };
   /** For each kind of request that an overloaded node refused, the end of its `Retry-After` in Unix ms. */

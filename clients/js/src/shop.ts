@@ -72,7 +72,7 @@ export async function openCart(given: ShopOptions): Promise<ShopClient> {
 
   if (given.name === undefined) finishLeftovers(tab, options).catch(() => {});
   // With `routes`, the server starts the new cart. Without `currency`, the client cannot.
-  const purchases = !routes && currency ? trackPurchases(tab, identity.request) : undefined;
+  const purchases = !routes && currency ? await trackPurchases(tab, identity.request) : undefined;
   return Object.assign(tab.client, checkouts({ ...tab, saved }, selection, identity.request, purchases), {
     add: addOrMoveBack(tab),
     select: selection.select,

@@ -3,7 +3,7 @@ import type { CartClient, Options } from './client.js';
 import { commands, type Submit } from './commands.js';
 import { follow } from './follow.js';
 import { overlay } from './overlay.js';
-import { commandsOf, enqueue, initial, isStray, nextRound, pendingOf, reject, rejectOutdated, salesOf, type Change, type Draft } from './queue.js';
+import { commandsOf, enqueue, initial, isStray, nextRound, pendingOf, reject, rejectOutdated, salesOf, type Change, type Draft, type State } from './queue.js';
 import { createQuotes } from './quote.js';
 import { closed, errorOf, noResponse, requester } from './request.js';
 import { createSender } from './sender.js';
@@ -40,6 +40,8 @@ export function createTab(options: TabOptions) {
   /** The round from which rejections have not been reported yet. It is undefined until `start`. */
   let reported: number | undefined;
   let retrying = false;
+  /** Returns the fields that replace those of the stored cart in `current`. */
+  let mask: ((state: State) => object | undefined) | undefined;
 
   globalThis.addEventListener?.('pageshow', ({ persisted }) => {
     for (const draft of unstored) draft.interrupted = persisted;
@@ -48,7 +50,7 @@ export function createTab(options: TabOptions) {
   const show = () => {
     const entries = [...pendingOf(state), ...unstored];
     const pending = commandsOf(entries);
-    const current = overlay(state.cart, entries.filter((entry) => !isStray(entry, state)));
+    const current = overlay({ ...state.cart, ...mask?.(state) }, entries.filter((entry) => !isStray(entry, state)));
     const currentQuote = pending.length ? undefined : quotes.of(current);
     const unreachableUntil = retrying ? waitDeadline(state) : undefined;
     const handledSales = salesOf(state)?.handled.length ?? 0;
@@ -183,5 +185,11 @@ export function createTab(options: TabOptions) {
     });
   };
 
-  return { client, signal, access, submit, saved, quotes, start };
+  /** Hides fields of the stored cart from the page. Without an argument, it applies the same function again. */
+  const conceal = (hidden = mask) => {
+    mask = hidden;
+    dispatch();
+  };
+
+  return { client, signal, access, submit, saved, quotes, start, conceal };
 }

@@ -15,6 +15,7 @@ export type PayResult = Schemas['PaymentResult'];
 export type PostalAddress = Schemas['Address'];
 export type Quote = Schemas['Quote'];
 export type QuoteMessage = Schemas['Message'];
+export type RestoreReport = Schemas['RestoreReport'];
 export type Ticket = Schemas['Ticket'];
 
 export interface PayOptions {

@@ -226,6 +226,26 @@ describe('the server handler', () => {
     assert.deepEqual(detailsOf((await browser.carts.get()).cart), nextOrder);
   });
 
+  for (const isSold of [false, true]) {
+    test(`${isSold ? 'hides' : 'shows'} the details while a checkout that is ${isSold ? 'sold' : 'open'} cannot be read`, async () => {
+      const browser = await guest();
+      await browser.carts.update(buyer);
+      const checkout = await browser.checkout();
+      if (isSold) await complete(checkout);
+
+      const down = () => Response.json({ type: '/problems/checkout-unavailable', status: 503 }, { status: 503 });
+      browser.intercept = (request, send) => (request.url.includes('/checkouts/') ? down() : send());
+      const { carts } = browser;
+      for (const call of [() => carts.add(tea), carts.get, carts.quote, carts.snapshot]) {
+        assert.deepEqual(detailsOf((await call()).cart), isSold ? {} : buyer);
+      }
+
+      browser.intercept = (_, send) => send();
+      await carts.get();
+      assert.deepEqual(detailsOf(await shop.asShop('GET', `/carts/${checkout.cart_id}`)), isSold ? {} : buyer);
+    });
+  }
+
   test('leaves time for a write if the read of a checkout hangs', async () => {
     const browser = await guest();
     const { cart_id } = await browser.checkout();

@@ -206,6 +206,27 @@ describe('customers', () => {
       assert.deepEqual([quantities(cart), cart.email], [{ MUG: 2 }, 'sender@shop.test']);
     });
   }
+
+  test('an invalid or empty reminder link creates no cart', async () => {
+    const sender = await guest();
+    const { code } = await sender.carts.createReminder(sender.id);
+    await sender.carts.clear();
+    const recipient = shop.browser();
+    for (const unusable of [code, `${sender.id}.${'A'.repeat(43)}`, undefined]) assert.equal(await recipient.carts.restore(unusable), undefined);
+    assert.equal(await recipient.carts.get(), undefined);
+  });
+
+  test("a reminder link reports a node of an earlier release as unavailable, and keeps the shopper's cart", async () => {
+    const [sender, recipient] = [await guest(), await guest()];
+    const { code } = await sender.carts.createReminder(sender.id);
+    const unknownRoute = () => Response.json({ type: '/problems/not-found', status: 404 }, { status: 404 });
+    recipient.intercept = (request, send) => (request.url.endsWith('/restore') ? unknownRoute() : send());
+    await assert.rejects(recipient.carts.restore(code), (error) => error.unavailable);
+
+    recipient.intercept = (_, send) => send();
+    const { cart, report } = await recipient.carts.restore(code);
+    assert.deepEqual([cart.id, report.status], [recipient.id, 'restored']);
+  });
 });
 
 describe("an agent's link", () => {

@@ -56,7 +56,13 @@ export async function pay(_: Message, form: FormData) {
 }
 
 export async function restoreCart(_: Message, form: FormData) {
-  return attempt(async () => ((await carts.restore(text(form, 'code'))) ? redirect('/cart') : 'This link has expired, or its cart is empty.'));
+  return attempt(async () => {
+    const restored = await carts.restore(text(form, 'code'));
+    if (!restored) return 'This link has expired, or its cart is empty.';
+    const missing = restored.report.left_out.map(({ title, sku }) => title ?? sku);
+    if (missing.length) return `We could not add ${missing.join(', ')}. Anything else is in your cart.`;
+    redirect('/cart');
+  });
 }
 
 export async function logIn(_: Message, form: FormData) {

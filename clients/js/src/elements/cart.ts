@@ -6,7 +6,7 @@ import { guardDoubleClicks } from './double-click.js';
 import { CartdElement } from './element.js';
 import { icon } from './icons.js';
 import { goodsView, linesView, savedView } from './lines.js';
-import { noticesView, obstaclesView } from './messages.js';
+import { connectionView, noticesView, obstaclesView, reminderView } from './messages.js';
 import { outcomeView } from './outcome.js';
 import { codesView, sumsView } from './summary.js';
 
@@ -33,6 +33,7 @@ export class CartElement extends CartdElement {
   #press?: { quote?: Quote };
   /** Notices controls that the page adds or reveals later. */
   readonly #children = new MutationObserver(() => this.#restoreChoices());
+  #shownRefusal?: object;
   #polling?: ReturnType<typeof setInterval>;
 
   constructor() {
@@ -159,6 +160,7 @@ export class CartElement extends CartdElement {
     return html`
       <div part="empty" class="empty">
         <slot name="empty" ?hidden=${!client || login?.outdated}>${icon('bag')}<p>${label('empty')}</p></slot>
+        ${reminderView(this.model)}
         ${noticesView(this.model, { hideErrors: true })}
         <button part="secondary-button" class="secondary" ?hidden=${this.inline} @click=${this.close}>${label('continue')}</button>
       </div>
@@ -178,6 +180,7 @@ export class CartElement extends CartdElement {
     return html`
       <div class="contents" ?data-pinned=${pinsButton}>
         <div class="body" @focusin=${this.#uncover}>
+          ${reminderView(model)}
           ${linesView(model)}
           ${codesView(model)}
           <div aria-live="polite">${showsCodeNotice ? html`<p part="message info" class="message">${model.language.label('code_added')}</p>` : nothing}</div>
@@ -186,10 +189,10 @@ export class CartElement extends CartdElement {
           ${showsForm ? this.#formView(this.#details) : nothing}
         </div>
         <div part="footer" class="footer">
-          ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total, hideObstacles: showsFields })}
+          ${noticesView(model, { hideErrors: !showsForm && !!model.quote?.total, hideObstacles: showsFields, hideConnection: pinsButton })}
           ${showsFields ? goodsView(model) : nothing}
           ${sumsView(model)}
-          ${pinsButton ? html`<div class="track"><div part="order-bar" class="bar">${this.#totalView()}${button}</div></div>` : button}
+          ${pinsButton ? html`<div class="track"><div part="order-bar" class="bar">${connectionView(model)}${this.#totalView()}${button}</div></div>` : button}
           <slot name="footer"></slot>
         </div>
       </div>`;
@@ -338,8 +341,17 @@ export class CartElement extends CartdElement {
     this.#showAddedLine();
     // The focus moves to the heading if its control disappears, as with a removed line.
     if (focused && !focused.isConnected && !this.root.activeElement) this.#find('h2')?.focus({ preventScroll: true });
+    this.#showRefusal();
     await this.#revealOutcome();
   };
+
+  /** Brings the reason for a newly rejected change into view. In a narrow inline cart, it is below the form. */
+  #showRefusal(): void {
+    const latest = [...this.model.refusals.values()].at(-1);
+    const isNew = latest && latest !== this.#shownRefusal;
+    this.#shownRefusal = latest;
+    if (isNew && this.root.activeElement) this.#find('.inline [role=alert] p')?.scrollIntoView({ block: 'nearest' });
+  }
 
   #closeFromBackdrop(event: MouseEvent): void {
     // The second half of a double click on <cartd-add> lands on the backdrop.

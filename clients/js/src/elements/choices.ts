@@ -1,11 +1,12 @@
 // Keeps the values of the shop's own controls in sessionStorage, because the return from a failed payment loads a new page.
 // It takes them out of the storage and the controls once their shopper may have left.
-import { sold } from '../purchases.js';
+import { sold } from '../buyer.js';
 import type { Failure } from '../request.js';
 import type { ShopClient } from '../shop.js';
 import type { Checkout } from '../types.js';
 import { buttonsAndFiles, entriesOf, isCheckable, isText, offers, setValues, shopControls, type Control } from './controls.js';
 import { PageValues } from './page-values.js';
+import { controlsRestored, hasLeft, mayRestoreControls, recordShopper, type Shopper } from './tab-history.js';
 
 /** What each control submits, by the key from `keyedControls`. */
 type Values = Record<string, string[]>;
@@ -50,11 +51,32 @@ export class Choices {
   /** Whether any control has values from the storage. */
   #restored = false;
   /** The client's cart at the last `checkCart`. */
-  #cart?: { id: string; isGuest: boolean; handledSales: number };
+  #cart?: Shopper;
+  /** Whether the browser may still fill in the controls with an earlier shopper's input. */
+  #awaitsHistory = false;
 
-  constructor(client: ShopClient, name: string) {
+  /** @param onReset called once the controls have lost an earlier shopper's input */
+  constructor(client: ShopClient, name: string, onReset: () => void) {
     this.#client = client;
     this.#name = `${name} fields`;
+    if (recordShopper(this.#name, this.#shopper()) && mayRestoreControls()) void this.#dropHistory().then(onReset);
+  }
+
+  async #dropHistory(): Promise<void> {
+    const reset = () => {
+      document.querySelectorAll('cartd-cart').forEach((view) => this.track(view));
+      this.#pageValues.resetRestored();
+    };
+    this.#awaitsHistory = true;
+    queueMicrotask(reset); // A slow image can delay the load for long.
+    await controlsRestored();
+    reset();
+    this.#awaitsHistory = false;
+  }
+
+  #shopper(): Shopper | undefined {
+    const { key, current, handledSales } = this.#client;
+    return key && { id: key.id, isGuest: !current.customer_id, handledSales };
   }
 
   /** Notes a cart element's controls, so that `clear` can reset them. */
@@ -76,6 +98,7 @@ export class Choices {
 
   /** Stores a later change, so that the next page does not undo it. */
   update(view: Element, changed: Control): void {
+    if (this.#awaitsHistory) return;
     this.#current.add(changed);
     this.#pageValues.change(changed);
     const kept = this.#load();
@@ -96,7 +119,7 @@ export class Choices {
    */
   restore(view: Element): void {
     const kept = this.#load();
-    if (!kept) return;
+    if (!kept || this.#awaitsHistory) return;
     const isFirst = !this.#restored;
     const lines = this.#lineIds();
     const lineWasRemoved = kept.lines?.some((id) => !lines.includes(id));
@@ -118,15 +141,12 @@ export class Choices {
 
   /** Forgets the values if the client has left their cart, as after a logout or an erasure, or a guest has bought from it. */
   checkCart(): void {
-    const { key, current, handledSales } = this.#client;
     const before = this.#cart;
-    this.#cart = key && { id: key.id, isGuest: !current.customer_id, handledSales };
+    this.#cart = this.#shopper();
+    recordShopper(this.#name, this.#cart);
 
-    const changed = before && (before.id !== key?.id || before.handledSales !== handledSales);
-    // A guest who logs in keeps the values that are on screen.
-    const loggedIn = before?.isGuest && current.customer_id;
-    if (changed && !loggedIn) this.clear();
-    else if (key?.id !== this.#load()?.cart) this.#store();
+    if (hasLeft(before, this.#cart)) this.clear();
+    else if (this.#cart?.id !== this.#load()?.cart) this.#store();
   }
 
   /** Forgets the values if their order was placed or erased elsewhere. A customer's cart keeps its id through both. */

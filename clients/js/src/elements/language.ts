@@ -21,6 +21,9 @@ export const defaultLabels = {
   storage_stalled: 'Your browser is slow to update your cart. If this continues, close other tabs of this shop.',
   reload: 'Reload',
   refused: '{text} ({name})',
+  link_invalid: 'This link no longer works.',
+  link_merged: 'The cart of this link now belongs to an account. Log in to see it.',
+  link_used: 'The products of this link have already been ordered or removed.',
 
   quantity: 'Quantity of {name}',
   increase: 'Increase quantity of {name}',

@@ -1,7 +1,7 @@
 // Renders the messages of a quote, each beside the line or code that it concerns.
 import { html, type TemplateResult } from 'lit-html';
 import { describeMessage, describeProblem, isLimitWarning, render } from '../texts.js';
-import type { Problem, QuoteMessage } from '../types.js';
+import type { Problem, QuoteMessage, RestoreReport } from '../types.js';
 import { loginChanged } from './browser-login.js';
 import type { Model } from './model.js';
 import type { PaymentProblem } from './payment.js';
@@ -39,6 +39,44 @@ export function quantityErrorView({ language }: Model): TemplateResult {
   return html`<div class="messages" role="alert">${box(text, 'error')}</div>`;
 }
 
+/** The texts that explain why a linked line was left out. */
+const leftOutTexts: Record<RestoreReport['left_out'][number]['reason'], string> = {
+  not_for_sale: 'not_for_sale',
+  fixed_price: 'quantity_unavailable',
+  cart_full: 'line-limit',
+};
+
+/** Returns what the shopper must be told about a reminder link. */
+export function reminderTexts(model: Model): string[] {
+  const { reminder, language, cart } = model;
+  if (!reminder || reminder === 'delayed') return [];
+  if (reminder.status !== 'restored') return [language.label(reminder.status === 'merged' ? 'link_merged' : 'link_invalid')];
+  if (!reminder.left_out.length) return cart.line_items.length ? [] : [language.label('link_used')];
+
+  return reminder.left_out.map(({ reason, ...line }) => {
+    const text = render([leftOutTexts[reason], 'general.error'], {}, language)!;
+    return language.label('refused', { text, name: model.namesOf(line).name });
+  });
+}
+
+export const reminderView = (model: Model): TemplateResult =>
+  html`<div class="messages" aria-live="polite">${reminderTexts(model).map((text) => box(text, 'warning'))}</div>`;
+
+/** Returns the notice about the connection, if there is one. */
+function connectionText({ client, language, overloaded, reminder }: Model): string | undefined {
+  if (client?.unreachableUntil) return language.label('cart_unreachable');
+  // A read that an overloaded node refuses does not keep the shopper from buying.
+  const onlyReadRefused = overloaded && !client?.pending.length;
+  const isOffline = (client?.retrying && !onlyReadRefused) || reminder === 'delayed';
+  return isOffline ? language.label('offline') : undefined;
+}
+
+/** Shows the state of the connection, for the pinned bar. The other notices are below the form, far from the lines. */
+export function connectionView(model: Model): TemplateResult {
+  const text = !model.loginExpired && !model.login?.outdated && connectionText(model);
+  return html`<div class="connection" aria-live="polite">${text ? box(text, 'info') : undefined}</div>`;
+}
+
 function problemText({ cart, language }: Model, problem: PaymentProblem): string {
   if (problem.message) return language.shopText(problem.message);
   if (problem.processing) return render(['payment-pending.processing', 'payment-pending'], problem, language)!;
@@ -57,9 +95,12 @@ function noticeText({ language, missingTotal: { label } }: Model, message: Quote
  * @param hideErrors hides the errors that ask for a field, as long as the form is not open. The others then look like
  *   hints, because a shop may ask for a field with any code
  * @param hideObstacles hides the other errors, if `obstaclesView` has them
+ * @param hideConnection hides the state of the connection, if `connectionView` has it
  */
-export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideErrors: boolean; hideObstacles?: boolean }): TemplateResult {
-  const { client, language, login, loginExpired, messages, quoting, refusals } = model;
+export function noticesView(
+  model: Model, { hideErrors, hideObstacles, hideConnection }: { hideErrors: boolean; hideObstacles?: boolean; hideConnection?: boolean },
+): TemplateResult {
+  const { language, login, loginExpired, messages, quoting, refusals } = model;
   const expiry = loginExpired ? unauthorized : undefined;
   const loginProblem = login?.outdated ? loginChanged : expiry;
   const problem = loginProblem ?? model.problem;
@@ -76,11 +117,9 @@ export function noticesView(model: Model, { hideErrors, hideObstacles }: { hideE
     });
   const canOrder = model.quote?.total && !messages.some(({ severity }) => severity === 'error');
   if (canOrder && model.missingTotal.pressedEarly) notices.push([language.label('total_ready'), 'info']);
-  // A read that an overloaded node refuses does not keep the shopper from buying.
-  const onlyReadRefused = model.overloaded && !client?.pending.length;
-  if (client?.unreachableUntil) notices.push([language.label('cart_unreachable'), 'info']);
-  else if (client?.retrying && !onlyReadRefused) notices.push([language.label('offline'), 'info']);
-  else if (quoting?.status === 'failed') notices.push([describeMessage(pricingUnavailable, language), 'info']);
+  const connection = connectionText(model);
+  if (connection && !hideConnection) notices.push([connection, 'info']);
+  if (!connection && quoting?.status === 'failed') notices.push([describeMessage(pricingUnavailable, language), 'info']);
 
   const reload = html`<button part="secondary-button" class="secondary" @click=${() => location.reload()}>${language.label('reload')}</button>`;
   return html`

@@ -11,7 +11,7 @@ import { lineMovedBack } from '../saved.js';
 import { openCart, type Quoting, type ShopClient } from '../shop.js';
 import { defaultName, defaultStore, serialized } from '../store.js';
 import type { Texts } from '../texts.js';
-import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage } from '../types.js';
+import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage, RestoreReport } from '../types.js';
 import { Availability } from './availability.js';
 import { BrowserLogin, loginChanged, type BrowserLoginOptions } from './browser-login.js';
 import { Choices } from './choices.js';
@@ -22,10 +22,11 @@ import type { AddressFormats } from './fields.js';
 import { readHandoff } from './handoff.js';
 import { repeatsHold, unresolvedHolds } from './holds.js';
 import { Language, type LanguageOptions } from './language.js';
+import { reminderTexts } from './messages.js';
 import { MissingTotal } from './missing-total.js';
 import { checkoutInURL, Payment, type PaymentProblem } from './payment.js';
 import type { QuantityRule } from './quantities.js';
-import { copyReminder } from './reminder.js';
+import { openReminder, unfinishedReminder } from './reminder.js';
 import { chargesShipping, skipsShipping } from './shipping-options.js';
 import { Shortages } from './shortages.js';
 import { StartedPayment } from './started-payment.js';
@@ -33,7 +34,7 @@ import { Typing } from './typing.js';
 import type { PostalPatterns } from './validation.js';
 
 export interface ElementOptions extends BrowserLoginOptions, LanguageOptions {
-  /** The `ID.TOKEN` from a reminder link. Its lines and discount codes are copied, unless a guest's cart has lines. */
+  /** The `ID.TOKEN` from a reminder link. Its lines and discount codes are copied into the shopper's cart. */
   reminder?: string;
   /** Whether to take over the cart of a shopping agent's link, if the page's address ends in `#cartd=CODE`. */
   handoff?: boolean;
@@ -88,6 +89,8 @@ export class Model extends EventTarget {
   addedLine?: string;
   /** Why the shopper's last action failed. */
   problem?: PaymentProblem;
+  /** The result of a reminder link until the shopper's next action, or that the link is waiting for a node. */
+  reminder?: RestoreReport | 'delayed';
   /** The name of what the shopper's last action removed, for screen readers. */
   removed?: string;
   /** The key of the line whose quantity the shopper has just entered, if that was no whole number. */
@@ -197,6 +200,7 @@ export class Model extends EventTarget {
     this.problem = undefined;
     this.removed = undefined;
     this.mistypedLine = undefined;
+    if (this.reminder !== 'delayed') this.reminder = undefined;
     if (!keepRefusals) this.refusals.clear();
   }
 
@@ -415,7 +419,7 @@ export class Model extends EventTarget {
   };
 
   async #open(): Promise<ShopClient> {
-    const { url, currency, reminder } = this.options;
+    const { url, currency } = this.options;
     const store = await defaultStore();
     this.startedPayment = new StartedPayment(store, url, currency);
     // A return page without <cartd-cart pay> shows the result itself, so no later page must show it again.
@@ -428,7 +432,7 @@ export class Model extends EventTarget {
     const handoff = this.options.handoff ? await readHandoff(url, currency, store, name, () => login.jwt()) : undefined;
     const client = await openCart({ url, currency, store, credentials: login.credentials, fetch: this.#fetch, lazy: true, ...handoff?.adopt });
     this.client = client;
-    this.choices = new Choices(client, name);
+    this.choices = new Choices(client, name, this.notify);
     // After a logout in another tab, only this call distinguishes the same customer's login from a renewed token.
     this.#logIn = client.logIn;
     client.logIn = () => login.announce().then(this.#logIn);
@@ -452,9 +456,27 @@ export class Model extends EventTarget {
       void client.refresh();
     });
     this.#changed(client);
-    if (reminder) void this.run(() => copyReminder(client, reminder, url, store, name));
+    const reminder = this.options.reminder || unfinishedReminder(name);
+    if (reminder) void this.run(() => this.#openReminder(client, reminder, name));
     if (handoff) void this.run(handoff.finish).then(() => this.drawer?.show());
     return client;
+  }
+
+  async #openReminder(client: ShopClient, code: string, name: string): Promise<void> {
+    const show = (result: Model['reminder']) => {
+      this.reminder = result;
+      this.notify();
+    };
+    const options = { ...this.options, name, credentials: this.login!.credentials, onDelay: () => show('delayed') };
+    let report: RestoreReport | undefined;
+    try {
+      report = await openReminder(client, code, options);
+    } finally {
+      show(report);
+    }
+
+    const hasInlineCart = [...this.views].some((view) => view.inline);
+    if (!hasInlineCart && reminderTexts(this).length) this.drawer?.show();
   }
 
   #changed(client: ShopClient): void {

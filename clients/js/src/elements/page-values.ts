@@ -32,6 +32,14 @@ export class PageValues {
     if (before) this.#values.set(control, before);
   }
 
+  /** Gives the page's values back to all controls that the browser may have filled in from its history. */
+  resetRestored(): void {
+    for (const control of this.#values.keys()) {
+      if (control.type !== 'hidden' && !isText(control)) this.#changed.add(control.name);
+    }
+    this.reset();
+  }
+
   /** Gives the page's values back to the controls that may have the shopper's. */
   reset(): void {
     // Text has no `change` event until the shopper leaves the field.

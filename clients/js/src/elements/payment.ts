@@ -1,5 +1,5 @@
 // Takes a checkout through the shop's payment endpoint, and follows its payment after the shopper has returned.
-import { sold } from '../purchases.js';
+import { sold } from '../buyer.js';
 import { errorOf, sleep, withJitter, type Failure } from '../request.js';
 import type { ShopClient } from '../shop.js';
 import type { PayResult, Problem } from '../types.js';

@@ -158,6 +158,11 @@ dialog .contents { overscroll-behavior: contain; scroll-padding: 1em; }
 .bar { -webkit-backdrop-filter: blur(1em); backdrop-filter: blur(1em); }
 dialog [data-pinned] { overflow-x: hidden; }
 .footer .bar .primary { margin: 0; padding-inline: .4em; }
+.bar { flex-wrap: wrap; }
+.connection { flex: none; width: 100%; }
+.connection:empty { display: contents; }
+.bar .connection .message { margin: 0; }
+.bar .primary { flex: 1; }
 dialog .bar .price { display: none; }
 [data-pinned] .message { scroll-margin-bottom: 6em; }
 @media (min-height: 400px) {

@@ -1,17 +1,22 @@
 // Deletes the buyer's details from a guest cart after a sale or before a login merge, because the computer may be shared.
-import { awaitsPayment, buyerDeletion, isUnpaid, unreadCheckout } from '../buyer.js';
-import { sold } from '../purchases.js';
+import { awaitsPayment, buyerDeletion, hasEnded, isUnpaid, noDetails, sold, unreadCheckout } from '../buyer.js';
 import { isOverload } from '../request.js';
 import type { Cart, Checkout, PayResult, Snapshot } from '../types.js';
 import { isKeyReused } from './context.js';
 import { asGuest, type Guest } from './cookies.js';
 import { CartdError, isGone, unlessGone } from './error.js';
+import type { CookieJar } from './jar.js';
 import type { Session } from './session.js';
 import { Deadline, segment, type Reply } from './transport.js';
 
-/** Reports whether a checkout's payment is past, or can no longer begin. */
-function hasEnded(checkout: Checkout): boolean {
-  return sold(checkout) || (checkout.state !== 'open' && !awaitsPayment(checkout));
+/** The requests whose guest cart has changed elsewhere, while a checkout of it cannot be read. That change may be a sale. */
+const unsure = new WeakSet<CookieJar>();
+
+export const hidesDetails = (session: Session): boolean => unsure.has(session.cookies.jar);
+
+/** Returns a snapshot or a response's body without the details that may be those of an earlier buyer. */
+export function conceal<S extends { cart?: Cart } | undefined>(session: Session, shown: S): S {
+  return shown?.cart && hidesDetails(session) ? { ...shown, cart: { ...shown.cart, ...noDetails } } : shown;
 }
 
 /** Deletes the details of `sales` from the cart in `reply`, and returns the cart as it is afterward. */
@@ -35,9 +40,8 @@ async function deleteDetails(session: Session, guest: Guest, reply: Reply<Cart>,
 /** Looks for a sale among the guest's undecided checkouts. It returns the cart in `reply` as it is afterward. */
 export async function forgetBuyer(session: Session, guest: Guest, reply: Reply<Cart>): Promise<Reply<Cart>> {
   const { undecided = [] } = guest;
-  const context = reply.response.headers.get('Cart-Context');
-  // A sale changes the cart, and each write of this browser has looked for one first.
-  if (!undecided.length || context === session.cookies.context(guest.id)) return reply;
+  if (!undecided.length) return reply;
+  const ownContext = session.cookies.context(guest.id);
 
   // The shopper must be able to go on while the ledger is down, so this leaves time for the rest of the call. A later request
   // reads the checkout again.
@@ -45,6 +49,11 @@ export async function forgetBuyer(session: Session, guest: Guest, reply: Reply<C
   const results = await Promise.allSettled(undecided.map((id) => session.readGuestCheckout(guest, id, deadline)));
   const checkouts = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   const after = await deleteDetails(session, guest, reply, checkouts.filter(sold));
+
+  const isUnread = results.some((result) => result.status === 'rejected' && !isGone(result.reason));
+  const changedElsewhere = reply.response.headers.get('Cart-Context') !== ownContext;
+  if (isUnread && changedElsewhere && !session.customer) unsure.add(session.cookies.jar);
+  else unsure.delete(session.cookies.jar);
 
   const isUndecided = (result: PromiseSettledResult<Checkout>) => (result.status === 'fulfilled' ? !hasEnded(result.value) : !isGone(result.reason));
   const rest = undecided.filter((_, i) => isUndecided(results[i]));

@@ -1,8 +1,23 @@
 // Links from shopping agents, which bring an agent's cart into the shopper's browser.
+import { linesToRaise } from '../links.js';
 import type { Handoff, Snapshot } from '../types.js';
 import { isRejection } from './error.js';
-import { copyIntoOwnCart } from './links.js';
 import type { Session } from './session.js';
+
+/** Raises the shopper's lines to the agent's quantities. It skips whatever cartd rejects. */
+async function copyIntoOwnCart(session: Session, lines: Handoff['line_items']): Promise<Snapshot | undefined> {
+  const { cart, context } = await session.ensure();
+  const headers = { ...session.credentials, 'Cart-Context': context };
+  for (const { sku, quantity } of linesToRaise(cart, lines)) {
+    try {
+      const reply = await session.call('POST', `/carts/${cart.id}/operations`, headers, { operations: [{ type: 'set', sku, quantity }] });
+      session.wrote(reply.response);
+    } catch (error) {
+      if (!isRejection(error)) throw error; // Otherwise the product is no longer available, or the cart is full.
+    }
+  }
+  return session.load();
+}
 
 /**
  * Gives a guest without lines the cart of `code`, if nobody has claimed it yet. Any other shopper's lines are raised to its

@@ -16,5 +16,6 @@ export type { RouteHandler } from './incoming.js';
 export type { CookieAttributes, CookieJar } from './jar.js';
 export type { KnownPaymentResult } from './payments.js';
 export type { Payment, PaymentProvider, PaymentRequest, PaymentResult, PaymentStatus } from './provider.js';
+export type { RestoredSnapshot } from './reminders.js';
 export type { QuotedSnapshot, Shopper } from './shopper.js';
-export type { Cart, CartPatch, Checkout, Line, LineItem, MergeReport, Money, PayOptions, PayResult, PostalAddress, Problem, Quote, ServerSnapshot, Snapshot } from '../types.js';
+export type { Cart, CartPatch, Checkout, Line, LineItem, MergeReport, Money, PayOptions, PayResult, PostalAddress, Problem, Quote, RestoreReport, ServerSnapshot, Snapshot } from '../types.js';

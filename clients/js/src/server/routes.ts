@@ -2,8 +2,9 @@
 //
 // The routes are the part of cartd's API that a shopper needs. The credentials come from the cookies, never from the
 // request's headers, and cartd applies the shopper's rules to everything that is forwarded.
-import type { Checkout } from '../types.js';
-import { CartdError, cartdError, shopperProblem } from './error.js';
+import type { Cart, Checkout } from '../types.js';
+import { conceal, hidesDetails } from './buyer.js';
+import { CartdError, cartdError, cartUnavailable, shopperProblem } from './error.js';
 import { readOwnRequest } from './incoming.js';
 import type { Session } from './session.js';
 import { serverSnapshot } from './shopper.js';
@@ -64,7 +65,7 @@ async function route(request: Request, body: Uint8Array, session: Session, heade
   }
 
   if (method === 'POST' && pathname.endsWith('/v1/carts')) {
-    const { cart, context, created } = await session.ensure();
+    const { cart, context, created } = conceal(session, await session.ensure());
     headers.set('Cart-Context', context);
     return Response.json(cart, { status: created ? 201 : 200, headers });
   }
@@ -78,6 +79,8 @@ async function forward(request: Request, body: Uint8Array, session: Session, hea
   const { method } = request;
   // The cookie authorizes the stream. A real ticket would be a credential that outlives a logout.
   if (path === '/events/tickets') return Response.json({ ticket: 'cookie', expires_at: new Date(Date.now() + 60_000) }, { status: 201, headers });
+
+  if (path === '/events' && hidesDetails(session)) throw new CartdError(cartUnavailable); // The events would show them.
 
   const stream = path === '/events' ? new AbortController() : undefined;
   if (stream) request.signal.addEventListener('abort', () => stream.abort());
@@ -103,7 +106,13 @@ async function forward(request: Request, body: Uint8Array, session: Session, hea
   }
   if (response.ok && path === '/checkout') await session.opened((reply as Reply<Checkout>).body);
   else if (response.ok && method !== 'GET') session.wrote(response);
-  return new Response(JSON.stringify(reply.body), { status: response.status, headers });
+  const shown = path === '/checkout' ? reply.body : concealBody(session, reply.body as Cart | { cart?: Cart });
+  return new Response(JSON.stringify(shown), { status: response.status, headers });
+}
+
+/** Is like `conceal` for the body of a response, which may be a cart or contain one. */
+function concealBody(session: Session, body?: Cart | { cart?: Cart }) {
+  return body && 'line_items' in body ? conceal(session, { cart: body }).cart : conceal(session, body);
 }
 
 /** Copies an event stream. It ends normally even if the node dies, because frameworks log a failed body as a crash. */

@@ -3,7 +3,7 @@ import { leavesLines } from '../lines.js';
 import { isOverload } from '../request.js';
 import { keepInOrder } from '../saved.js';
 import type { Cart, Checkout, MergeReport, PayResult, Snapshot } from '../types.js';
-import { deleteBeforeMerge, findPossibleSales, forgetBuyer } from './buyer.js';
+import { deleteBeforeMerge, findPossibleSales, forgetBuyer, hidesDetails } from './buyer.js';
 import { asGuest, hasCheckouts, maxCheckouts, type CartCookies, type GuestKey, type Saved } from './cookies.js';
 import { digest } from './digest.js';
 import { combineDuplicates } from './duplicates.js';
@@ -154,6 +154,7 @@ export class Session {
 
   /** Saves the context of a write, so that the next page shows that write whichever node it reads from. */
   wrote(response: Response) {
+    if (hidesDetails(this)) return; // The next request must still notice that the cart has changed elsewhere.
     this.cookies.saveContext(this.customer ? undefined : this.cookies.read().guest?.id, response.headers.get('Cart-Context'));
   }
 

@@ -6,12 +6,13 @@ import {
 import type {
   Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, PayOptions, PayResult, Problem, Quote, ServerSnapshot, Snapshot,
 } from '../types.js';
+import { conceal } from './buyer.js';
 import { checkout, type CheckoutOptions } from './checkout.js';
 import { headersOf, isForeignContext, isKeyReused, type CommandOptions } from './context.js';
 import { CartdError, cartdError, shopperProblem } from './error.js';
 import { readForm } from './incoming.js';
 import { handOff } from './handoff.js';
-import { restore } from './reminders.js';
+import { restore, type RestoredSnapshot } from './reminders.js';
 import { snapshotOf, type Session } from './session.js';
 import { segment, strict } from './transport.js';
 import { logOut, mergeSealed } from './unmerged.js';
@@ -83,8 +84,11 @@ export interface Shopper {
    * returns the customer's id, so that the customer keeps the lines of a guest cart that has not been merged yet.
    */
   logOut(): Promise<void>;
-  /** Copies the lines and discount codes of a reminder link. It returns undefined if the code is invalid or that cart is empty. */
-  restore(code: string): Promise<Snapshot | undefined>;
+  /**
+   * Copies the lines and discount codes of a reminder link, and is safe to repeat. It returns undefined if the code is invalid or
+   * that cart is empty.
+   */
+  restore(code: string): Promise<RestoredSnapshot | undefined>;
   /** Takes over the cart of a shopping agent's link, or copies its lines. It returns undefined if the code is invalid. */
   handOff(code: string): Promise<Snapshot | undefined>;
 }
@@ -92,8 +96,9 @@ export interface Shopper {
 /** Starts a call for the present request. `kind` selects the timeout. */
 export type OpenSession = (kind: 'read' | 'write', customer?: string) => Promise<Session>;
 
-export function serverSnapshot({ currency, customer }: Session, snapshot?: Snapshot): ServerSnapshot {
-  return { currency, customer: customer ?? null, cart: null, context: '', ...snapshot };
+export function serverSnapshot(session: Session, snapshot?: Snapshot): ServerSnapshot {
+  const { currency, customer } = session;
+  return { currency, customer: customer ?? null, cart: null, context: '', ...conceal(session, snapshot) };
 }
 
 interface Write {
@@ -119,17 +124,21 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     });
     session.wrote(reply.response);
     session.recordProgress();
-    return snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body });
+    return conceal(session, snapshotOf({ ...reply, body: 'cart' in reply.body ? reply.body.cart : reply.body }));
   };
   const command = async (request: Write, options?: CommandOptions) => {
     const session = await open('write');
     return write(session, await session.ensure(options?.idempotencyKey), request, options);
   };
   const operate = (operation: Record<string, unknown>, options?: CommandOptions) => command(operationWrite(operation), options);
+  const show = async <S extends Snapshot | undefined>(kind: 'read' | 'write', call: (session: Session) => Promise<S>) => {
+    const session = await open(kind);
+    return conceal(session, await call(session));
+  };
   const codePath = (code: string) => `/discount-codes/${segment(code)}`;
 
   const shopper: Shopper = {
-    get: async () => (await open('read')).load(),
+    get: () => show('read', (session) => session.load()),
 
     async snapshot(options) {
       const session = await open('read');
@@ -150,7 +159,7 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     async quote(options?: Pick<CheckoutOptions, 'lineItemIds'>) {
       // The read comes first and has the shorter timeout, so that a page does not wait long while cartd is down.
       const snapshot = await (await open('read')).load();
-      return snapshot && quote(await open('write'), snapshot, options?.lineItemIds ?? selectedIds(snapshot.cart, select));
+      return snapshot && show('write', (session) => quote(session, snapshot, options?.lineItemIds ?? selectedIds(snapshot.cart, select)));
     },
 
     async add(item, more) {
@@ -214,8 +223,8 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     },
     // A logout has the shorter timeout, so that it does not wait long while cartd is down.
     logOut: async () => logOut(await open('read'), onError),
-    restore: async (code) => restore(await open('write'), code),
-    handOff: async (code) => handOff(await open('write'), code),
+    restore: (code) => show('write', (session) => restore(session, code)),
+    handOff: (code) => show('write', (session) => handOff(session, code)),
   };
   return shopper;
 }
