@@ -120,12 +120,24 @@ func (s *Server) addLedgerObstacles(ctx context.Context, found *obstacles, id ru
 	if err != nil {
 		return err
 	}
-	if len(found.pending) > 0 {
+	switch {
+	case slices.ContainsFunc(found.pending, blocksNextPayment):
 		found.add("payment_in_progress", "a payment for this cart is pending, so no other can start")
+	case len(found.pending) > 0:
+		found.messages = append(found.messages, quote.Message{
+			Code: "payment_in_progress", Severity: quote.Warning,
+			Detail: "a payment for this cart is pending, and the shopper's next one will cancel it",
+		})
 	}
+
 	shortages, err := s.checkouts.Shortages(ctx, id, state, q)
 	found.messages = append(found.messages, shortages...)
 	return err
+}
+
+// blocksNextPayment reports whether the route pay cannot replace the pending payment of c.
+func blocksNextPayment(c *checkout.Checkout) bool {
+	return c.Payment == nil || !c.Payment.Managed || c.Payment.Processing
 }
 
 // addEndpointObstacles reports a payment endpoint that creates no payments. Only the node that made a call knows why it failed.

@@ -200,3 +200,12 @@ func TestObstaclesOfThePaymentEndpoint(t *testing.T) {
 	obstacles(node, bystander).wantContains(none)
 	obstacles(node, c).wantContains("payment_not_created")
 }
+
+func TestManagedPaymentIsNoObstacle(t *testing.T) {
+	m := openFullShop(t)
+	c := m.priced(m.guestScene())
+	m.payingWith(staysOpen, Guard{}).do("POST", c.payPath(), "", c.credentials...).want(200)
+	if got := m.wantObstacles(c, "payment_in_progress").Messages[0].Severity; got != client.SeverityWarning {
+		t.Errorf("got the severity %s, want a warning", got)
+	}
+}

@@ -162,6 +162,9 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if s.hidesKeyAsCustomer(w, p.kind.status) {
 		p = errKeyAsCustomer
 	}
+	if isRead(r) && p.detail == checkout.LedgerDown { // a read has no effect
+		p = &problem{kind: p.kind, detail: "the ledger is unavailable; retry later", header: p.header}
+	}
 	if p.kind == internalError {
 		s.logFailure(w, r, err)
 	}

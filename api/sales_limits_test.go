@@ -83,7 +83,9 @@ func TestRemovedProductDoesNotEscapeItsLimit(t *testing.T) {
 			m.sell(map[string]int64{"B": 200})
 			c := m.atOwnPrice("A", "EUR")
 			m.open(c).want(409).wantContains("checkout-conflict", "no longer lists it", "hold_unavailable", c.LineItems[0].ID)
-			m.wantObstacles(c, "hold_unavailable")
+			if detail := m.wantObstacles(c, "hold_unavailable").Messages[0].Detail; !strings.Contains(detail, "sends a hold") {
+				t.Errorf("the obstacle %q does not allow for a back end's own hold", detail)
+			}
 
 			sell("GIFT", "EUR")
 			m.openWith(c, `{"holds":[{"key":"sku:A","quantity":1,"limit":2}]}`, m.storefront...).want(201)

@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"errors"
 
 	"cartd/cart/hold"
 	"cartd/cart/quote"
@@ -62,8 +63,15 @@ func (s *Service) Shortages(ctx context.Context, id rules.ID, state *rules.State
 		err = s.checkUnstatedLimits(ctx, q, holds, state)
 	}
 
-	if messages := shortageMessages(explainShortage(err, state)); messages != nil {
-		return messages, nil
+	messages := shortageMessages(explainShortage(err, state))
+	if messages == nil {
+		return nil, err
 	}
-	return nil, err
+	if _, ok := errors.AsType[*unlistedError](err); ok { // a preview does not know the holds that an opening will bring
+		for i := range messages {
+			messages[i].Detail = "the product has had a limit, and the catalog does not list it, so a checkout opens only if the " +
+				"shop's back end sends a hold for it"
+		}
+	}
+	return messages, nil
 }

@@ -143,9 +143,12 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 			Err:    err,
 		}
 	default:
-		return &rules.Error{Reason: Unavailable, Detail: "the ledger is unavailable; the request may still take effect, so retry it", Err: err}
+		return &rules.Error{Reason: Unavailable, Detail: LedgerDown, Err: err}
 	}
 }
+
+// LedgerDown is the detail of an error whose call may or may not have reached the ledger.
+const LedgerDown = "the ledger is unavailable; the request may still take effect, so retry it"
 
 // checkGate returns an Unavailable error if Options.Gate currently forbids opening and completing checkouts.
 func (s *Service) checkGate() error {

@@ -38,7 +38,7 @@ export async function fillCart(/** @type {object} */ details, customer = '') {
 export async function startPayment(/** @type {string} */ cart, /** @type {string} */ reference) {
   const opening = {
     adjustments: [{ type: 'shipping', label: 'Standard shipping', amount: euros(490) }],
-    holds: [{ key: 'sku:TEAPOT', quantity: 1, limit: 40 }],
+    holds: [{ key: 'stock:TEAPOT', quantity: 1, limit: 40 }],
     private_metadata: { risk: 'low' },
   };
   const { context } = await backEnd('GET', `/v1/carts/${cart}`);

@@ -46,7 +46,7 @@ inBrowser('staff find a guest by email, free her stuck payment and erase her', d
   await page.getByRole('row', { name: 'Stuck' }).getByRole('link').click();
   await expectText(region(page, 'Lines'), /Standard shipping €4\.90 Total €70\.90/);
   await expectText(region(page, 'Shopper'), /Lindenstraße 12/);
-  await expectText(region(page, 'Holds'), /sku:TEAPOT 1 40/);
+  await expectText(region(page, 'Holds'), /stock:TEAPOT 1 40/);
   assert.equal(await region(page, 'Private metadata').count(), 0);
   await checkAccessibility(page, 'office-checkout');
 
@@ -208,8 +208,79 @@ inBrowser('a cart that was merged at a login is not offered for a guest’s eras
 
   await signIn(page, keys.admin);
   await search(page, 'li@example.com');
-  await page.getByRole('group', { name: 'Guest li@example.com' }).getByRole('button', { name: 'Erase' }).click();
-  await expectText(page.getByRole('dialog'), /Nothing belongs to this guest/);
+  await page.getByRole('group', { name: 'Customer li' }).waitFor();
+  assert.equal(await page.getByRole('group', { name: 'Guest li@example.com' }).count(), 0);
+});
+
+async function confirmErasure(/** @type {Page} */ page, /** @type {string} */ kind) {
+  await page.getByLabel('cannot be undone').check();
+  await click(page, `Erase the ${kind}`);
+}
+
+for (const [size, device] of Object.entries({ desktop, phone })) {
+  inBrowser(`an erasure shows its preview again if the guest has ordered meanwhile, on a ${size}`, device, async (page) => {
+    const email = `late-${size}@example.com`;
+    const cart = await fillCart({ email, shipping_address: address });
+    await signIn(page, keys.admin);
+    await search(page, email);
+    await click(page, 'Erase…');
+    await expectText(page.getByRole('dialog'), /has 1 cart and 0 checkouts/);
+    const checkout = await startPayment(cart, `pi_late_${size}`);
+    await complete(checkout, `A-late-${size}`);
+
+    await confirmErasure(page, 'guest');
+    await expectText(page.getByRole('dialog'), /nothing was erased.*has 1 cart and 1 checkout/);
+    assert.equal((await backEnd('GET', `/v1/checkouts/${checkout}`)).body.email, email);
+    assert.equal(await page.getByLabel('cannot be undone').isChecked(), false);
+    await checkAccessibility(page, `office-changed-${size}`);
+    await confirmErasure(page, 'guest');
+    await expectText(page.getByRole('status'), /The guest was erased/);
+  });
+
+  inBrowser(`the preview shows that a customer has used another email, on a ${size}`, device, async (page) => {
+    const customer = `two-emails-${size}`;
+    await complete(await startPayment(await fillCart({ email: `aunt-${size}@example.com` }, customer), `pi_aunt_${size}`), `A-aunt-${size}`);
+    await fillCart({ email: 'own@example.com' }, customer);
+    await signIn(page, keys.admin);
+    await search(page, `aunt-${size}@example.com`);
+    await click(page, 'Erase…');
+    await expectText(page.getByRole('dialog'), /has used 2 emails.*own@example\.com.*aunt-/);
+    await checkAccessibility(page, `office-two-emails-${size}`);
+  });
+}
+
+inBrowser('a checkout that was paid while its erasure was being confirmed is shown again', desktop, async (page) => {
+  const checkout = await startPayment(await fillCart({ email: 'racing@example.com' }), 'pi_racing');
+  await signIn(page, keys.admin, `#checkout/${checkout}`);
+  await click(page, 'Erase…');
+  await complete(checkout, 'A-racing');
+  await confirmErasure(page, 'checkout');
+  await expectText(page.getByRole('status'), /nothing was erased/);
+  await expectText(region(page, 'Shopper'), /racing@example\.com/);
+});
+
+inBrowser('Back shows no search from before a sign-out', desktop, async (page) => {
+  await signIn(page, keys.support);
+  await search(page, 'secret@example.com');
+  await page.getByText('Nothing found').waitFor();
+  await click(page, 'Sign out');
+  await page.goBack();
+  await enterKey(page, keys.support);
+  await page.getByRole('heading', { name: 'Recent orders' }).waitFor();
+  assert.equal(await page.getByRole('searchbox').inputValue(), '');
+});
+
+inBrowser('an order’s page says that it is checking the delivery, and its labels fit large text', phone, async (page) => {
+  const checkout = await startPayment(await fillCart({}), 'pi_large');
+  await complete(checkout, 'A-large');
+  await page.route('**/v1/tasks?*', () => {});
+  await signIn(page, keys.support, `#checkout/${checkout}`);
+  await page.getByText('Checking whether the shop has received this order').waitFor();
+
+  const label = region(page, 'Shopper').getByText('Customer');
+  await page.locator('body').evaluate((body) => (body.style.fontSize = '28px'));
+  assert.equal(await label.evaluate((element) => element.getClientRects().length), 1);
+  await checkAccessibility(page, 'office-large-text-phone');
 });
 
 inBrowser('the preview and the erasure of a merged id name the id that keeps its email', desktop, async (page) => {
@@ -417,7 +488,7 @@ inBrowser('staff erase a guest’s cart on its page, and its order then says so'
   await click(page, 'Erase the cart');
   await expectText(page.getByRole('status'), /The cart was erased/);
   assert.equal((await backEnd('GET', `/v1/carts/${cart}`)).status, 404);
-  await eventually(async () => assert.equal((await backEnd('GET', `/v1/checkouts/${checkout}`)).body.email, null));
+  await expectText(region(page, 'Checkouts'), /A-1070 Erased/);
 
   await region(page, 'Checkouts').getByRole('link', { name: 'A-1070' }).click();
   await expectText(region(page, 'Shopper'), /personal data was erased/);
@@ -470,6 +541,7 @@ inBrowser('staff see that cartd manages a payment', desktop, async (page) => {
 
   await signIn(page, keys.support, `#checkout/${checkout}`);
   await expectText(region(page, 'Payments'), /1 \(managed\) cs_managed/);
+  await page.getByText('The shopper can pay again').waitFor();
   await click(page, 'Resolve');
   await page.getByLabel('It succeeded').check();
   await expectText(page.getByRole('dialog'), /keeps trying to cancel it.*payment endpoint reports the payment/);

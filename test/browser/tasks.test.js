@@ -29,6 +29,10 @@ const shop = createServer(async (request, response) => {
     response.writeHead(500).end();
     return;
   }
+  if (reference === 'cs_left') {
+    response.end(JSON.stringify({ state: 'open', reference, url: 'https://bank.example/pay' }));
+    return;
+  }
   const refunding = action === 'refund' && reference === 'cs_accepted';
   response.end(JSON.stringify({ state: paid.has(reference) && !refunding ? 'paid' : 'processing', reference }));
 });
@@ -185,4 +189,17 @@ inBrowser('a cart’s page says that the payment endpoint fails', desktop, async
   await expectText(ordering, /^Ordering The latest attempt to pay for this cart created no payment/);
   await page.goto(`/back-office#cart/${await fillCart({})}`);
   await expectText(ordering, /Nothing stands in the way/);
+});
+
+inBrowser('a managed payment that the shopper has left is no obstacle', desktop, async (page) => {
+  const cart = await fillCart({});
+  const { context } = await backEnd('GET', `/v1/carts/${cart}`);
+  await eventually(async () => {
+    const { body: { id } } = await backEnd('POST', `/v1/carts/${cart}/checkout`, {}, { 'Cart-Context': context });
+    assert.equal((await backEnd('POST', `/v1/checkouts/${id}/pay`, { fields: { reference: 'cs_left' } })).body.status, 'action-required');
+  }, 60_000);
+
+  await signIn(page, `#cart/${cart}`);
+  await expectText(region(page, 'Ordering'), /Nothing stands in the way of an order\. A payment is \w+, but the shopper’s next one replaces it/);
+  await checkAccessibility(page, 'office-replaceable');
 });

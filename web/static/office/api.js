@@ -4,6 +4,7 @@
 import { signal } from '../vendor/signals.js';
 import { inDemo, Problem, problemOf, read, trusted } from '../lib/api.js';
 import { pauseAtLeast } from '../lib/wait.js';
+import { forgetSearches } from './route.js';
 
 /** @import { Cart, Checkout, components } from '../vendor/cartd-client.js' */
 /** @typedef {Record<string, string>} Query */
@@ -95,6 +96,7 @@ export async function signIn(/** @type {string} */ key) {
 
 export function signOut() {
   session.value = null;
+  forgetSearches();
   location.hash = '';
 }
 

@@ -27,7 +27,9 @@ export function CheckoutView(/** @type {{ id: string }} */ { id }) {
 }
 
 function Details(/** @type {{ checkout: Checkout }} */ { checkout }) {
-  const { value: tasks = [], error, placeholder } = useTasks(checkout);
+  const { value, error, placeholder } = useTasks(checkout);
+  const tasks = value ?? [];
+  const checksDelivery = !value && !error && checkout.state === 'completed';
   const facts = {
     State: status(checkout.state),
     Order: text(checkout.order_id),
@@ -40,6 +42,7 @@ function Details(/** @type {{ checkout: Checkout }} */ { checkout }) {
   const holds = checkout.holds?.map(({ key, quantity, limit }) => ({ Key: text(key) || 'Erased', Quantity: quantity, Limit: limit }));
   return html`
     ${error && placeholder}
+    ${checksDelivery && html`<p class="callout hint">Checking whether the shop has received this order…</p>`}
     ${tasks.map((task) => html`<${TaskNotice} task=${task} />`)}
     ${isOverdue(checkout) && html`<${StuckPayment} checkout=${checkout} payment=${checkout.payment} />`}
     <div class="record">

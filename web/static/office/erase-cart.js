@@ -2,7 +2,8 @@
 // Erases one guest cart, such as one whose owner a person's erasure found uncertain.
 import { useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
-import { hasStatus, request } from './api.js';
+import { pause } from '../lib/wait.js';
+import { hasStatus, list, request } from './api.js';
 import { CartCheckouts } from './cart-checkouts.js';
 import { Failure, useAction } from './loading.js';
 import { Dialog, link, text } from './parts.js';
@@ -27,12 +28,28 @@ function Contents(/** @type {{ cart: Cart }} */ { cart }) {
     <button class="solid" onClick=${() => search(customer)}>Show the customer</button>`;
 }
 
+/** How long to wait for the erasure of a cart's checkouts, in ms. It follows that of the cart by about a second. */
+const checkoutsTimeout = 6000;
+
+/** Waits until a cart's checkouts are erased, and reports whether all are. It does not wait for those that can still be paid. */
+async function checkoutsErased(/** @type {string} */ cart_id) {
+  for (const deadline = performance.now() + checkoutsTimeout; performance.now() < deadline; await pause(300)) {
+    const { items } = await list('checkouts', { cart_id }, {});
+    const rest = items.filter(({ erased }) => !erased);
+    if (rest.length === 0) return true;
+    if (rest.every(({ state, payment }) => state === 'open' || payment?.state === 'pending')) break;
+  }
+  return false;
+}
+
 function Confirmation(/** @type {{ id: string }} */ { id }) {
   const { run, busy, error } = useAction(async () => {
     await request('DELETE', `/v1/carts/${id}`).catch((error) => {
       if (!hasStatus(error, 404)) throw error; // A repeated erasure returns 404.
     });
-    refresh('The cart was erased. Its checkouts lose their personal data once none can be paid and the shop has received the orders.');
+    const isComplete = await checkoutsErased(id).catch(() => false);
+    const rest = isComplete ? '' : 'Its checkouts keep their personal data until none can be paid and the shop has received the orders.';
+    refresh(`The cart was erased. ${rest}`.trim());
   });
   return html`
     <form onSubmit=${run}>

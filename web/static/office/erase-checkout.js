@@ -2,7 +2,7 @@
 // Erases one checkout, such as one whose owner a person's erasure found uncertain.
 import { useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
-import { exchange } from './api.js';
+import { exchange, request } from './api.js';
 import { ErasureWarnings } from './checkout-tasks.js';
 import { idsWithOptions, OptionsChoice, optionsNotice, optionsQuery } from './erase-options.js';
 import { Failure, useAction } from './loading.js';
@@ -17,13 +17,21 @@ export function EraseCheckout(/** @type {{ checkout: Checkout }} */ { checkout }
     <button onClick=${() => setOpen(true)}>Erase…</button>
     ${isOpen && html`
       <${Dialog} title="Erase this checkout?" onClose=${() => setOpen(false)}>
-        <${ErasureWarnings} checkout=${checkout}><${Confirmation} id=${checkout.id} /><//>
+        <${ErasureWarnings} checkout=${checkout}><${Confirmation} checkout=${checkout} /><//>
       <//>`}`;
 }
 
-function Confirmation(/** @type {{ id: string }} */ { id }) {
+/** Returns a text that changes if a checkout is being paid, or has been. */
+const progressOf = (/** @type {Checkout} */ { state, payment }) => `${state === 'completed'} ${payment?.state === 'pending'}`;
+
+function Confirmation(/** @type {{ checkout: Checkout }} */ { checkout }) {
+  const { id } = checkout;
   const options = useRef(/** @type {HTMLInputElement | null} */ (null));
   const { run, busy, error } = useAction(async () => {
+    if (progressOf(await request('GET', `/v1/checkouts/${id}`)) !== progressOf(checkout)) {
+      return refresh('The checkout has changed, so nothing was erased. Check it again.');
+    }
+
     const query = optionsQuery(options.current);
     const response = await exchange('POST', `/v1/checkouts/${id}/erase`, { query });
     const notice = optionsNotice(query, response.headers, idsWithOptions([await response.json()]));

@@ -6,7 +6,7 @@ import { capital } from '../lib/format.js';
 import { request } from './api.js';
 import { PendingPayments } from './limits.js';
 import { useLoad } from './loading.js';
-import { amount, isStuck, link, text, time } from './parts.js';
+import { amount, isReplaceable, isStuck, link, text, time } from './parts.js';
 import { isSaved, savedMark } from './saved.js';
 
 /** @import { Cart, Checkout, components } from '../vendor/cartd-client.js' */
@@ -35,10 +35,11 @@ export function Obstacles(/** @type {{ cart: Cart }} */ { cart }) {
 
 function OwnPayment(/** @type {{ checkout: Checkout }} */ { checkout }) {
   const stuck = isStuck(checkout);
+  const replaceable = isReplaceable(checkout.payment);
   return html`
-    <div class="callout warning">
+    <div class=${replaceable ? 'callout' : 'callout warning'}>
       <p>
-        <strong>${stuck ? 'A payment is stuck' : 'A payment is pending'}, so no other can start.</strong>${' '}
+        <strong>${stuck ? 'A payment is stuck' : 'A payment is pending'}, ${replaceable ? 'but the shopper’s next one replaces it' : 'so no other can start'}.</strong>${' '}
         It is for ${amount(checkout.total)}, and started on ${time(checkout.payment?.started_at)}.
       </p>
       ${link('checkout', checkout.id, stuck ? 'Resolve it' : 'Show it')}

@@ -34,6 +34,9 @@ export const isOverdue = (/** @type {Checkout} */ { state, payment }) => state =
 /** A payment that the provider is processing, such as a direct debit, is expected to outlast its checkout. */
 export const isStuck = (/** @type {Checkout} */ checkout) => isOverdue(checkout) && !checkout.payment?.processing;
 
+/** Reports whether the shopper's next payment would cancel a pending one. */
+export const isReplaceable = (/** @type {Payment | undefined} */ payment) => Boolean(payment?.managed && !payment.processing);
+
 /** Reports whether an attempt ended before the payment endpoint had created a payment at the provider. */
 export const wasNotCreated = (/** @type {Payment} */ { state, managed, reference }) => state === 'failed' && Boolean(managed) && !reference;
 

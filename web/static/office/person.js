@@ -1,6 +1,6 @@
 // @ts-check
 // Exports or erases a customer or a guest, after showing the matches.
-import { useRef, useState } from '../vendor/hooks.js';
+import { useLayoutEffect, useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { capital, counted, inline } from '../lib/format.js';
 import { exchange, unsearchedNotice } from './api.js';
@@ -28,9 +28,11 @@ import { Table } from './tables.js';
 export function peopleIn(/** @type {(Cart | Checkout)[]} */ records) {
   /** @type {Map<string, Person>} */
   const people = new Map();
-  for (const { customer_id: id, email } of records) {
+  for (const record of records) {
+    const { customer_id: id, email } = record;
+    const loggedIn = 'merged_into' in record && record.merged_into; // Such a guest's cart belongs to the customer.
     if (id) people.set(`customer ${id}`, { kind: 'customer', name: id, path: `/v1/customers/${encodeURIComponent(id)}` });
-    else if (email) people.set(`guest ${email.toLowerCase()}`, { kind: 'guest', name: email, path: '/v1/guests', query: { email } });
+    else if (email && !loggedIn) people.set(`guest ${email.toLowerCase()}`, { kind: 'guest', name: email, path: '/v1/guests', query: { email } });
   }
   return [...people.values()];
 }
@@ -51,17 +53,47 @@ export function PersonCard(/** @type {{ person: Person }} */ { person }) {
 
 const nameOn = (/** @type {Cart | Checkout} */ record) => text(record.shipping_address?.name || record.billing_address?.name);
 
+/** @typedef {{ data: PersonalData, unsearched: string, merged: string }} Findings */
+
+/** @returns {Promise<Findings>} */
+async function find(/** @type {Person} */ person, /** @type {AbortSignal | undefined} */ signal = undefined) {
+  const response = await exchange('GET', person.path, { query: person.query, signal });
+  return { data: await response.json(), unsearched: unsearchedNotice(response.headers), merged: mergedNotice(response.headers) };
+}
+
+/** Returns a text that changes with everything in a preview that bears on an erasure. A cart's lines do not. */
+function summaryOf(/** @type {Findings} */ { data, merged }) {
+  const records = [...data.carts, ...data.checkouts].map((record) =>
+    [record.id, record.state, record.email, 'payment' in record && record.payment?.state].join());
+  const lists = [data.same_address_checkout_ids, data.uncertain_checkout_ids, data.uncertain_cart_ids, data.undelivered_checkout_ids];
+  return JSON.stringify([records.toSorted(), lists, merged]);
+}
+
 /** Shows the records of the person's export, which can differ from the results of the search. */
 function Preview(/** @type {{ person: Person, Form: typeof EraseForm }} */ { person, Form }) {
-  const { value, placeholder } = useLoad(async (signal) => {
-    const response = await exchange('GET', person.path, { query: person.query, signal });
-    return { data: await response.json(), unsearched: unsearchedNotice(response.headers), merged: mergedNotice(response.headers) };
-  });
-  if (!value) return placeholder;
+  const { value: first, placeholder } = useLoad((signal) => find(person, signal));
+  const [newer, setNewer] = useState(/** @type {Findings | undefined} */ (undefined));
+  const shown = newer ?? first;
+  if (!shown) return placeholder;
+
+  const isCurrent = async () => {
+    const now = await find(person);
+    const isSame = summaryOf(now) === summaryOf(shown);
+    if (!isSame) setNewer(now);
+    return isSame;
+  };
   return html`
-    ${value.unsearched && html`<p class="callout warning" role="note" aria-label="Regions not searched">${value.unsearched}</p>`}
-    ${value.merged && html`<p class="callout warning" role="note" aria-label="Merged into another id">${value.merged}</p>`}
-    <${Matches} person=${person} data=${value.data} Form=${Form} />`;
+    ${newer && html`<${ChangedNotice} key=${summaryOf(newer)} />`}
+    ${shown.unsearched && html`<p class="callout warning" role="note" aria-label="Regions not searched">${shown.unsearched}</p>`}
+    ${shown.merged && html`<p class="callout warning" role="note" aria-label="Merged into another id">${shown.merged}</p>`}
+    <${Matches} key=${summaryOf(shown)} person=${person} data=${shown.data} Form=${Form} isCurrent=${isCurrent} />`;
+}
+
+/** It takes the focus, because the button that had it is replaced, and is far below in a long dialog. */
+function ChangedNotice() {
+  const notice = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => notice.current?.focus(), []);
+  return html`<p class="callout warning" role="alert" tabindex="-1" ref=${notice}>The records have changed, so nothing was erased. Check them again.</p>`;
 }
 
 /** Names the ids that a customer was merged into, which keep copies of the customer's details. */
@@ -73,27 +105,34 @@ function mergedNotice(/** @type {Headers} */ headers) {
     'To cover the person, search for each id that is theirs, and repeat this there.';
 }
 
-function Matches(/** @type {{ person: Person, data: PersonalData, Form: typeof EraseForm }} */ { person, data, Form }) {
+/** @typedef {{ person: Person, data: PersonalData, isCurrent: () => Promise<boolean> }} FormProps `isCurrent` reads the data again */
+
+function Matches(/** @type {FormProps & { Form: typeof EraseForm }} */ { person, data, isCurrent, Form }) {
   const { carts, checkouts, events = [] } = data;
   if (carts.length + checkouts.length + events.length === 0) {
     if (countUncertain(data) > 0) return html`<${Uncertain} data=${data} />`;
     return html`<p>Nothing belongs to this ${person.kind}. A cart that was merged at a login is exported and erased with its customer.</p>`;
   }
+  const emails = new Set([...carts, ...checkouts].flatMap(({ email }) => email?.toLowerCase() ?? []));
+  const hasSeveralEmails = person.kind === 'customer' && emails.size > 1;
+  const rowOf = (/** @type {'cart' | 'checkout'} */ view, /** @type {Cart | Checkout} */ record) => ({
+    Record: link(view, record.id, capital(view)),
+    Name: nameOn(record),
+    ...(person.kind === 'customer' && { Email: text(record.email) }),
+    Created: time(record.created_at),
+  });
   const rows = [
-    ...carts.map((cart) => ({
-      Record: link('cart', cart.id, 'Cart'), Name: nameOn(cart), Created: time(cart.created_at), State: status(cart.state),
-    })),
-    ...checkouts.map((checkout) => ({
-      Record: link('checkout', checkout.id, 'Checkout'), Name: nameOn(checkout), Created: time(checkout.created_at), State: checkoutStatus(checkout),
-    })),
+    ...carts.map((cart) => ({ ...rowOf('cart', cart), State: status(cart.state) })),
+    ...checkouts.map((checkout) => ({ ...rowOf('checkout', checkout), State: checkoutStatus(checkout) })),
   ];
   return html`
     <p><strong>${text(person.name)}</strong> has ${counted(carts.length, 'cart')} and ${counted(checkouts.length, 'checkout')}.</p>
+    ${hasSeveralEmails && html`<p class="callout warning" role="note">This customer has used ${emails.size} emails. One may be another person’s, as on a gift.</p>`}
     <${Table} rows=${rows} />
     <p class="hint">Emails are not verified. Check that these all belong to the person who asked.</p>
     <${SameAddress} ids=${data.same_address_checkout_ids} />
     <${Uncertain} data=${data} />
-    <${Form} person=${person} data=${data} />`;
+    <${Form} person=${person} data=${data} isCurrent=${isCurrent} />`;
 }
 
 const countUncertain = (/** @type {PersonalData} */ data) => (data.uncertain_checkout_ids?.length ?? 0) + (data.uncertain_cart_ids?.length ?? 0);
@@ -139,9 +178,11 @@ function ExportForm(/** @type {{ person: Person, data: PersonalData }} */ { pers
     <button class="solid" onClick=${download}>Download the export</button>`;
 }
 
-function EraseForm(/** @type {{ person: Person, data: PersonalData }} */ { person, data }) {
+function EraseForm(/** @type {FormProps} */ { person, data, isCurrent }) {
   const options = useRef(/** @type {HTMLInputElement | null} */ (null));
   const { run, busy, error } = useAction(async () => {
+    if (!(await isCurrent())) return;
+
     const query = { ...person.query, ...optionsQuery(options.current) };
     const { headers } = await exchange('DELETE', person.path, { query });
     const kept = countUncertain(data) > 0 ? `, except for ${counted(countUncertain(data), 'uncertain record')}` : '';

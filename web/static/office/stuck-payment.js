@@ -4,7 +4,7 @@ import { useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { hasStatus, request } from './api.js';
 import { Failure, useAction } from './loading.js';
-import { amount, Dialog, Facts, text, time } from './parts.js';
+import { amount, Dialog, Facts, isReplaceable, text, time } from './parts.js';
 import { refresh } from './route.js';
 
 /** @import { Checkout } from '../vendor/cartd-client.js' */
@@ -13,9 +13,12 @@ import { refresh } from './route.js';
 export function StuckPayment(/** @type {Props} */ props) {
   const [isOpen, setOpen] = useState(false);
   const close = () => refresh(); // The payment may have ended while the agent was looking it up.
+  const effect = isReplaceable(props.payment)
+    ? 'The shopper can pay again if the shop’s payment endpoint cancels this payment.'
+    : 'The shopper cannot pay again.';
   const stuck = html`
     <div class="callout warning">
-      <p><strong>This payment is stuck.</strong> The checkout expired before a result arrived, and the shopper cannot pay again.</p>
+      <p><strong>This payment is stuck.</strong> The checkout expired before a result arrived. ${effect}</p>
       <button class="primary" onClick=${() => setOpen(true)}>Resolve…</button>
     </div>`;
   const processing = html`
