@@ -210,6 +210,31 @@ if (onPostgreSQL) {
     await page.getByRole('button', { name: 'Database of Europe, 0 unsaved' }).waitFor();
   });
 
+  inBrowser('a lost write leaves the history, so later merges get a receipt', { ...desktop, expected }, async (page) => {
+    await open(page);
+    await page.keyboard.press('Escape');
+    const change = async (/** @type {string} */ path, /** @type {object} */ data) => assert.ok((await page.request.patch(`/demo/${path}`, { data })).ok());
+    await eventually(async () => assert.ok((await demoState(page)).stores.every((/** @type {any} */ store) => store.unsaved_carts === 0)));
+    await change('stores/eu', { stopped: true });
+    await cutOff(page, 'Europe');
+    await press(page, 'Europe', 'Add Headphones');
+    await region(page, 'Europe').getByText('+1, not sent yet').waitFor();
+    for (const node of ['eu-1', 'eu-2']) await change(`nodes/${node}`, { state: 'killed' });
+    await page.request.post('/demo/heal');
+    await eventually(async () => assert.ok((await demoState(page)).nodes.every((/** @type {any} */ node) => node.ready)), 60_000);
+    await page.reload();
+    await expectQuantityEverywhere(page, 'Headphones', 0);
+
+    await cutOff(page, 'Europe');
+    for (const title of ['Europe', 'United States']) await press(page, title, 'One more Enamel mug');
+    await region(page, 'United States').getByText('+1, not sent yet').waitFor();
+    await press(page, 'Europe', 'Reconnect');
+    const receipt = page.getByRole('group', { name: 'What became of the changes' });
+    await receipt.waitFor({ timeout: 60_000 });
+    await expectText(receipt, /was 2, now 4/);
+    assert.doesNotMatch(await receipt.innerText(), /Headphones/);
+  });
+
   inBrowser('a region whose node cannot load the cart does not claim to wait for it', { ...desktop, expected }, async (page) => {
     await open(page);
     const change = async (/** @type {string} */ path, /** @type {object} */ data) => assert.ok((await page.request.patch(`/demo/${path}`, { data })).ok());

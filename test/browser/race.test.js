@@ -7,7 +7,7 @@ import { cutOff, expectText, open, press, region, titles } from './shop.js';
 /** @import { Page } from 'playwright-core' */
 
 const [eu, us] = titles;
-const refusals = /\b(409|503)\b.*\/(checkout|payments)\)/;
+const refusals = /\b(409|503)\b.*\/(checkout|payments|complete)\)/;
 const lost = /Not available Signed print: sold out\./;
 
 /** Returns the ledger's count of sold prints. */
@@ -71,4 +71,15 @@ inBrowser('the till explains a limit, and a restock allows for an abandoned paym
 
   await page.goto('/race');
   await race(page);
+});
+
+inBrowser('a payment that a cut has left pending does not keep later losers waiting', { expected: refusals }, async (page) => {
+  await open(page);
+  await page.getByRole('link', { name: 'Race' }).click();
+  await page.route('**/complete', (route) => route.fulfill({ status: 503, json: {} }));
+  await page.getByRole('button', { name: 'Buy in three regions at once' }).click();
+  await page.getByText('3 shoppers, 0 orders').waitFor();
+  await page.unrouteAll();
+
+  for (const title of await race(page)) await expectText(region(page, title), lost);
 });

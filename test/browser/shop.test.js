@@ -344,3 +344,41 @@ inBrowser('the cart fails over to another node when its node is killed', { ...de
   for (const node of ['eu-1', 'eu-2']) await press(page, eu, `Start ${node}`);
   await expectQuantityEverywhere(page, 'Enamel mug', 3);
 });
+
+inBrowser('a login on a device whose region is paused waits, and then merges', { ...desktop, expected: /\b50\d\b|ERR_/ }, async (page) => {
+  await page.request.post('/demo/heal');
+  await page.goto('/login');
+  await expectText(region(page, us), /Headphones/);
+  const rejected = [];
+  page.on('response', (response) => response.status() === 422 && rejected.push(response.url()));
+  await page.route('**/demo/nodes/us-*/**', (route) => route.fulfill({ status: 503, json: {} }));
+  await page.reload();
+  await press(page, us, 'Log in');
+  await page.waitForResponse('**/demo/nodes/us-*/**');
+  await page.unrouteAll();
+
+  await expectText(page.getByRole('group', { name: 'Mia logged in on her phone' }), /1 from this phone/);
+  assert.deepEqual(rejected, []);
+});
+
+inBrowser('a refused purchase in a region that is cut off leaves another region’s order on screen', { ...desktop, expected: /\b503\b.*\/checkout\)/ }, async (page) => {
+  await openWithoutGuide(page);
+  await cutOff(page, eu);
+  await press(page, eu, 'Add Headphones');
+  await press(page, us, 'Buy €86.90');
+  const order = page.getByRole('group', { name: 'What became of the purchase' });
+  await expectText(order, /1 order/);
+  await region(page, eu).getByRole('button', { name: /^Buy €/ }).click();
+  await expectText(region(page, eu), /Not sold from here/);
+  await expectText(order, /1 order/);
+});
+
+inBrowser('without load, there is no latency, and a phone can tap "Start over"', phone, async (page) => {
+  await page.goto('/load');
+  await page.getByRole('heading', { name: /acknowledged/ }).waitFor();
+  await eventually(async () => assert.deepEqual((await page.locator('.charts dd').allInnerTexts()).slice(0, 3), ['–', '–', '–']));
+  await checkAccessibility(page, 'load-idle-phone');
+  await page.goto('/login');
+  assert.ok((await page.getByRole('button', { name: 'Start over' }).boundingBox()).height >= 44);
+  await checkAccessibility(page, 'login-phone');
+});

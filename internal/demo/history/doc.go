@@ -26,7 +26,7 @@
 //
 // # Limits
 //
-// An event that only its author has is not reported yet, because no node shows it and it may still be lost. Deltas
-// record effects, not commands. Clearing a cart with one line therefore appears as a removal. A command that had no
-// effect, or was undone in the same request, is omitted.
+// An event that only its author has is not reported yet, because no node shows it and it may still be lost. A traced
+// write that dies with its last holder leaves the history again. Deltas record effects, not commands. Clearing a cart with
+// one line therefore appears as a removal. A command that had no effect, or was undone in the same request, is omitted.
 package history

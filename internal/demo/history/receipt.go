@@ -52,13 +52,19 @@ func (tl *timeline) receipt() *Receipt {
 			Reason: then.line(l).account(own),
 		}
 		line.LastSave = execute(line.Before, onLine(saved, l.Key))
-		if contested(own) {
+		switch {
+		case line.Before == 0 && line.After == 0 && line.LastSave == 0: // nothing to explain
+		case contested(own):
 			r.Lines = append(r.Lines, line)
-		} else {
+		default:
 			oneSided = append(oneSided, line)
 		}
 	}
+
 	r.Lines = append(r.Lines, oneSided...)
+	if len(r.Lines) == 0 {
+		return nil
+	}
 	return r
 }
 

@@ -31,6 +31,7 @@ func TestReceipt(t *testing.T) {
 		},
 		{"eu-1 add 1 key=k; ap-1 add 1 key=k", "A 2 3 (3) Europe added 1. Asia Pacific added 1 meanwhile, a request that came twice and does not count twice."},
 		{"eu-1 add 1; us-1 add 1; sync; eu-1 remove; ap-1 remove", "A 4 0 (0) Europe removed 4. Asia Pacific removed 4 meanwhile."},
+		{"eu-1 add C 1; eu-1 remove C; us-1 add 1", "A 2 3 (3) The United States added 1."},
 		{"eu-1 add 1; sync; us-1 add 1", ""},
 		{"eu-1 add 1; eu-2 add 1", ""},
 		{"eu-1 add 1; us-1 note", ""},

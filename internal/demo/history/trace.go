@@ -193,8 +193,24 @@ func (r *Recorder) Killed(node string) {
 			if t.holders[node] {
 				delete(t.holders, node)
 				t.hops = append(t.hops, killed)
+				c.checkLoss(t)
 			}
 		})
+		if r.sharesStore(node) { // it will know only what it loads or receives again
+			delete(c.nodes, node)
+		}
+	}
+}
+
+// checkLoss takes a write out of the history if no node or store has it. A later arrival would bring it back.
+func (r *record) checkLoss(t *trace) {
+	if len(t.holders) > 0 || t.has(func(h hop) bool { return h.kind == Saved }) {
+		return
+	}
+	for i := range r.requests {
+		if q := &r.requests[i]; q.last() == t.dot {
+			q.held = false
+		}
 	}
 }
 

@@ -203,12 +203,13 @@ export class Replica {
   #show(/** @type {ShopClient} */ { key, current, currentQuote, pending, retrying }) {
     batch(() => {
       this.key.value = key;
-      this.cart.value = current;
+      const isRead = Boolean(current.currency); // The client also opens while its node is down.
+      this.cart.value = isRead ? current : null;
       this.quote.value = currentQuote;
       if (currentQuote || current.line_items.length === 0) this.lastQuote.value = currentQuote;
       this.quoteStatus.value = this.#quotes?.status ?? 'loading';
       const quoted = new Map(currentQuote?.prices?.map(({ line_item_id, unit_price }) => [line_item_id, unit_price]));
-      this.lines.value = current.line_items.map(lineOf).map((line) => ({ ...line, price: quoted.get(line.id) ?? line.price }));
+      this.lines.value = isRead ? current.line_items.map(lineOf).map((line) => ({ ...line, price: quoted.get(line.id) ?? line.price })) : null;
       this.unsaved.value = retrying ? pending.map(({ sku = '', options }) => keyOf({ sku, options: options ?? {} })) : [];
       this.saving.value = pending.length === 0 ? '' : retrying ? 'repeating' : 'saving';
     });

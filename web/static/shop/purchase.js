@@ -29,13 +29,14 @@ export class Purchase {
   }));
 
   /**
-   * Buys a column's cart. This starts a new purchase, unless a payment is in progress or the column is cut off and
-   * still shows the cart that was bought.
+   * Buys a column's cart. This starts a new purchase, unless a payment is in progress, the column cannot reach the
+   * ledger, or a cut link leaves it with the cart that was bought.
    */
   press(/** @type {Column} */ column) {
     const { till, replica } = column;
     if (till.busy.value || !replica.lines.value?.length || !replica.quote.value) return;
-    const late = column.cut.value && replica.total.value === this.presses.value[0]?.total;
+    const showsBoughtCart = column.cut.value && replica.total.value === this.presses.value[0]?.total;
+    const late = showsBoughtCart || (column.cut.value === 'alone' && this.sales.value.length > 0);
     if (till.outcome.value?.is === 'ordered' || !(this.paying.value || late)) this.close();
     this.presses.value = [...this.presses.value, { column, total: replica.total.value }];
     void till.open((checkout) => till.pay(checkout, charge));

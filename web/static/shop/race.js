@@ -3,15 +3,16 @@
 // cart would exclude each other even without a limit.
 import { signal } from '../vendor/signals.js';
 import { itemOf } from '../cart/replica.js';
-import { send } from '../lib/api.js';
+import { read, send } from '../lib/api.js';
 import { currency, productOf } from '../lib/catalog.js';
-import { baseOf, nearest, restock } from '../lib/demo.js';
+import { baseOf, isCutOff, isUp, nearest, restock } from '../lib/demo.js';
 import { until } from '../lib/wait.js';
 import { Column } from './column.js';
 import { charge } from './purchase.js';
 
 /** @import { Product } from '../lib/catalog.js' */
 /** @import { Region } from '../lib/demo.js' */
+/** @import { Checkout } from '../vendor/cartd-client.js' */
 
 export const prize = /** @type {Product} */ (productOf('PRINT'));
 
@@ -81,6 +82,26 @@ function updateLosers() {
   for (const racer of all) racer.recheck();
 }
 
+/**
+ * Ends the payments for the prize that a cut or a closed page has left pending, as a shop's staff would. Otherwise the losers of
+ * all later races would be told to wait for them.
+ */
+async function endLeftoverPayments(/** @type {Region[]} */ regions) {
+  const node = regions.filter(({ name }) => !isCutOff(name)).map(nearest).find(isUp);
+  if (!node) return;
+
+  const base = `${baseOf(node)}/v1/checkouts`;
+  const query = new URLSearchParams({ payment_state: 'pending' });
+  for (;;) {
+    /** @type {{ checkouts: Checkout[], next_cursor: string | null }} */
+    const { checkouts, next_cursor } = await read(`${base}?${query}`);
+    const ofPrize = checkouts.filter(({ line_items }) => line_items.some(({ sku }) => sku === prize.sku));
+    for (const { id, payment } of ofPrize) await send('POST', `${base}/${id}/payments/${payment?.attempt}/fail`);
+    if (!next_cursor) return;
+    query.set('cursor', next_cursor);
+  }
+}
+
 export const restocking = signal(false);
 
 /** Restocks, and then buys in all regions at once. It rejects only if restocking fails. */
@@ -88,6 +109,7 @@ export async function race(/** @type {Region[]} */ regions) {
   for (const racer of racers.value) racer.close();
   racers.value = [];
   restocking.value = true;
+  await endLeftoverPayments(regions).catch(() => {}); // The restock allows for them anyway.
   await restock().finally(() => (restocking.value = false));
   racers.value = regions.map((region) => new Racer(region));
   await Promise.all(racers.value.map((racer) => racer.buy()));

@@ -14,6 +14,9 @@ const rates = [0, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 const number = (/** @type {number} */ n) => n.toLocaleString('en');
 const perSecond = (/** @type {number} */ n) => (n < 10 && n % 1 ? n.toFixed(1) : number(Math.round(n)));
 
+/** Formats a measured delay. It is 0 if there were no requests to measure. */
+const delay = (/** @type {number} */ ms) => (ms === 0 ? '–' : ms < 1 ? `${ms.toFixed(1)}\u00a0ms` : duration(ms));
+
 /** @type {Record<string, Line[]>} */
 const lines = {
   latency: [
@@ -57,8 +60,8 @@ export function Load() {
         </fieldset>
       </section>
       <div class="charts">
-        <${Chart} title="Latency" lines=${lines.latency} format=${duration} logarithmic />
-        <${Chart} title="Convergence lag" lines=${lines.convergence} format=${duration} logarithmic />
+        <${Chart} title="Latency" lines=${lines.latency} format=${delay} logarithmic />
+        <${Chart} title="Convergence lag" lines=${lines.convergence} format=${delay} logarithmic />
         <${Chart} title="Requests per second" lines=${lines.requests} format=${perSecond} />
         <${Chart} title="Units in carts" lines=${lines.units} format=${number} />
       </div>
