@@ -182,7 +182,7 @@ func (s *Shopper) rememberCheckout(own *ownCart, checkout *client.Checkout) {
 	}
 	isLeftOut := func(line client.LineItem) bool { return !slices.Contains(checkout.LineItemIDs, line.ID) }
 	isPartial := checkout.LineItemIDs != nil && slices.ContainsFunc(own.LineItems, isLeftOut)
-	if !isPartial && !slices.Contains(g.Whole, checkout.ID) {
+	if !isPartial && !g.Linked && !slices.Contains(g.Whole, checkout.ID) {
 		g.Whole = latestIDs(append(g.Whole, checkout.ID))
 	}
 	g.Undecided = latestIDs(append(g.Undecided, checkout.ID))

@@ -35,6 +35,10 @@ func (s *Shopper) OpenCheckout(ctx context.Context) (*client.Checkout, error) {
 		return nil, err
 	}
 
+	if s.hidesDetails { // the checkout would have them
+		return nil, reject(client.ProblemCheckoutUnavailable, http.StatusServiceUnavailable, "An earlier checkout cannot be read. Try again.")
+	}
+
 	isCurrent := own != nil && own.ID == form.CartID
 	var api *client.BackEnd
 	if isCurrent {

@@ -43,6 +43,8 @@ type guest struct {
 	Whole []string `json:"whole,omitempty"`
 	// Undecided lists the latest checkouts that may have been completed since the storefront last checked them.
 	Undecided []string `json:"undecided,omitempty"`
+	// Linked marks a cart that has opened a reminder link. It stays in use after a purchase, or the link would work again.
+	Linked bool `json:"linked,omitempty"`
 	// Sold marks a cart that is still in use after a confirmed or possible sale. Its checkouts stay readable after a merge.
 	Sold bool `json:"sold,omitempty"`
 	// Bought marks a cart that was retired after a purchase. Its cookie only gives access to its checkouts.

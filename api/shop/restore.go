@@ -44,6 +44,11 @@ func (s *Shopper) Restore(ctx context.Context, code string) (*client.RestoreRepo
 	}
 	s.wrote(own, &client.Cart{ID: restored.ID, Context: restored.Context})
 	s.recordProgress()
+
+	if g, isGuest := s.cookies.guest(own.ID); isGuest && len(restored.RestoreReport.Copied) > 0 {
+		g.Linked, g.Whole = true, nil
+		s.cookies.save(g)
+	}
 	return &restored.RestoreReport, nil
 }
 

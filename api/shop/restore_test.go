@@ -46,6 +46,24 @@ func TestReminderLinkCountsOnce(t *testing.T) {
 	}
 }
 
+func TestLinkBringsNothingBackAfterAGuestsPurchase(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		laptop, phone := s.guest(mug, mug), s.browser()
+		code := laptop.reminder(s)
+		phone.restore(code, client.RestoreStatusRestored)
+		phone.do(updating(client.CartPatch{Email: new("ada@shop.example")}))
+		phone.buy()
+
+		phone.restore(code, client.RestoreStatusRestored)
+		if cart := phone.wantLines(""); cart.Email != nil {
+			t.Error("the cart still has the buyer's email")
+		}
+		phone.customer, laptop.customer = "ada", "ada"
+		phone.wantLines("")
+		laptop.wantLines("")
+	})
+}
+
 func TestUnusableLinkCreatesNoCart(t *testing.T) {
 	withSite(t, func(_ *testing.T, s *site) {
 		sender := s.guest(mug)
@@ -85,6 +103,10 @@ func TestDetailsAreHiddenWhileASaleCannotBeChecked(t *testing.T) {
 					}
 					return nil
 				})
+			}
+
+			if err := b.post(b.page(), opening); (err != nil) != isSold {
+				t.Errorf("sold: %v; the opening returns %v", isSold, err)
 			}
 
 			s.intercept = nil

@@ -14,6 +14,7 @@ func TestLoginAfterALink(t *testing.T) {
 	open := func(d devices) { d.phone.open(d.laptop) }
 	buy := func(d devices) { d.phone.buyAll() }
 	back := func(d devices) { d.laptop.open(d.phone) }
+	stepDown := func(d devices) { d.laptop.keyed(DrawKey(), decrement("MUG", 1)) } // with a key, the last step removes no entries
 	onLaptop := func(c Command) func(devices) { return func(d devices) { d.laptop.do(c) } }
 	onPhone := func(c Command) func(devices) { return func(d devices) { d.phone.do(c) } }
 	type steps = []func(devices)
@@ -47,6 +48,8 @@ func TestLoginAfterALink(t *testing.T) {
 		"doubt: bought, and a second copy": {steps{open, buy, func(d devices) { d.tablet.open(d.laptop) }}, 0, 2},
 		"doubt: bought, then a set":        {steps{open, buy, onLaptop(setN("MUG", 3)), open}, 1, 3},
 		"doubt: both are set":              {steps{open, onPhone(setN("MUG", 3)), onLaptop(setN("MUG", 3))}, 3, 6},
+		"a decrement and an add":           {steps{open, onLaptop(decrement("MUG", 1)), onLaptop(addN("MUG", 1))}, 2, 2},
+		"doubt: stepped to 0, and new":     {steps{open, buy, stepDown, stepDown, onLaptop(addN("MUG", 2))}, 0, 2},
 		"doubt: the original is sold":      {steps{open, func(d devices) { d.laptop.buyAll() }}, 2, 2},
 	} {
 		for _, order := range []string{"lpt", "ltp", "plt", "ptl", "tlp", "tpl"} {
@@ -66,6 +69,34 @@ func TestLoginAfterALink(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRemovingTheCopyOfAGiftKeepsTheGift(t *testing.T) {
+	for _, isRemoved := range []bool{false, true} {
+		d := newDevices(t)
+		d.laptop.backEnd(Add{Line: bySKU("GIFT"), Quantity: 1, UnitPrice: &Money{Currency: "EUR"}})
+		d.customer.shop.Catalogue = selling(t, map[string]int64{"MUG": 1, "GIFT": 900})
+		d.customer.open(d.laptop)
+		if isRemoved {
+			d.customer.do(remove("GIFT"))
+		}
+		d.customer.merge(d.laptop)
+		d.customer.want("MUG=2 GIFT=1")
+	}
+}
+
+func TestLateWriteLeavesACorrectedQuantity(t *testing.T) {
+	d := newDevices(t)
+	other := d.customer.atAnotherNode()
+	d.customer.open(d.laptop)
+	other.merge(d.laptop)
+	d.customer.state = crdt.Join(d.customer.state, other.state)
+	d.customer.do(decrement("MUG", 2))
+	d.customer.wantMugs(2)
+
+	d.laptop.do(addN("POT", 1))
+	d.customer.merge(d.laptop)
+	d.customer.wantMugs(2)
 }
 
 // TestLoginCancelsOnlyCopiedUnits plays random histories of three guests and a customer, each at two nodes.

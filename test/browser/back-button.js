@@ -46,6 +46,13 @@ export async function checkBackButton(tab, extension = 'htm') {
   await tab.back();
   await tab.add();
   assert.deepEqual(await tab.evaluate(valuesOf), ['', false], "a guest has the customer's input");
+
+  await tab.fill();
+  await tab.go(writePage(form));
+  await tab.evaluate(started);
+  await tab.back();
+  await tab.add();
+  assert.deepEqual(await tab.evaluate(valuesOf), ['For Bea', true], 'the guest has lost the own input');
 }
 
 /** @returns {Driver} */

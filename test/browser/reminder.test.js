@@ -77,6 +77,27 @@ inBrowser('a reload does not bring back a removed line, and says why', options, 
   assert.doesNotMatch(await panel(page).innerText(), /link/);
 });
 
+inBrowser("a link brings nothing back after a guest's purchase", options, async (page) => {
+  const sent = await abandonedCart(page, mugs(2));
+  const withPay = withInline.replace('inline', 'inline fields="email"');
+  await open(page, withPay, { head: withReminder(sent) });
+  await expectTotal(page, '€28.00');
+  const { id } = await page.evaluate(async (node) => {
+    const client = await (await import(`${node}/cartd.js`)).cart;
+    const shipping_address = { name: 'Ada', line1: 'Unter den Linden 1', postal_code: '10117', city: 'Berlin', country: 'DE' };
+    await client.update({ email: 'ada@shop.example', shipping_address, shipping_option: 'standard' });
+    await client.quote();
+    return client.checkout();
+  }, node);
+  const headers = { Authorization: `Bearer ${secret('CARTD_API_KEY')}` };
+  assert.ok((await page.request.post(`${node}/v1/checkouts/${id}/complete`, { headers, data: { order_id: id } })).ok());
+  await expectCount(page, 0);
+  await eventually(async () => assert.ok(!(await cartOf(page)).email));
+
+  await page.reload();
+  await expectText(panel(page), /already been ordered or removed/);
+});
+
 inBrowser('a link leaves the browser on the cart that it is about', options, async (page) => {
   await open(page, withInline);
   await button(page, 'Add to cart').click();

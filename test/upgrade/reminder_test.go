@@ -48,14 +48,14 @@ func TestUpgradeReminder(t *testing.T) {
 			})
 		}
 	}
-	openAll := func() {
+	openAll := func(status int) {
 		r.install(0, current)
 		for _, p := range pairs {
-			r.Node(0).Insist("POST", p.own.Path()+"/restore", p.body, p.own.As...)
+			harness.Expect(t, status, r.Node(0).Process, "POST", p.own.Path()+"/restore", p.body, p.own.As...)
 		}
 	}
 
-	openAll()
+	openAll(http.StatusCreated)
 	wantLines(1, harness.Quantities{"MUG": 2})
 
 	r.install(0, old)
@@ -64,6 +64,6 @@ func TestUpgradeReminder(t *testing.T) {
 		r.Node(0).Insist("DELETE", p.own.Path()+"/line-items", "", append(p.own.As, "Cart-Durability", "database")...)
 	}
 
-	openAll()
+	openAll(http.StatusOK)
 	wantLines(0, harness.Quantities{})
 }

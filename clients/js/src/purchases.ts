@@ -25,7 +25,8 @@ const isEmptyGuestCart = (state: State) => !!state.key?.token && state.cart.line
 
 const checkoutsOf = ({ checkouts, key }: State) => (checkouts && checkouts.cart === key?.id ? checkouts.ids : []);
 
-const isPartial = ({ checkouts }: State, id: string) => !!checkouts?.partial?.includes(id);
+/** Reports whether the guest keeps the cart after a checkout's sale. */
+const isPartial = ({ checkouts, key, linked }: State, id: string) => !!checkouts?.partial?.includes(id) || (!!key && linked === key.id);
 
 /** Returns the checkouts that may have been sold without this browser's knowledge. */
 const undecidedOf = (state: State) => checkoutsOf(state).filter((id) => !salesOf(state)?.handled.includes(id) && !salesOf(state)?.ended?.includes(id));
@@ -166,7 +167,9 @@ export async function trackPurchases({ client, access, signal, conceal }: Tab, r
     const delay = error?.retryAfter ? withJitter(error.retryAfter) : backoff(failures++, maxBackoff);
     if (error?.retryAfter) retryAt = performance.now() + delay;
     clearTimeout(retry);
-    if (!signal.aborted) retry = setTimeout(check, delay + 1);
+    if (signal.aborted) return;
+    retry = setTimeout(check, delay + 1);
+    Object(retry).unref?.(); // Otherwise an outage would keep Node from exiting.
   };
   signal.addEventListener('abort', () => clearTimeout(retry));
   const check = () => {

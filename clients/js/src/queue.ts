@@ -65,6 +65,8 @@ export interface State {
    * details were deleted. Without `units`, a sale may have happened. The checkouts in `ended` were last seen expired or gone.
    */
   sales?: { cart: string; units?: number; handled: string[]; ended?: string[] };
+  /** The id of a guest cart that has opened a reminder link. It stays in use after a purchase, or the link would work again. */
+  linked?: string;
   /** The key and checkouts of the cart that a guest left after a purchase, and the time of leaving in Unix ms. */
   receipt?: { key: CartKey; ids: string[]; at: number };
   /** For each kind of request that an overloaded node refused, the end of its `Retry-After` in Unix ms. */

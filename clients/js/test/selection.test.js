@@ -240,11 +240,24 @@ describe('the server handler', () => {
         assert.deepEqual(detailsOf((await call()).cart), isSold ? {} : buyer);
       }
 
+      if (isSold) await assert.rejects(carts.checkout({ expectedTotal: 1 }), (error) => error.unavailable);
+
       browser.intercept = (_, send) => send();
       await carts.get();
       assert.deepEqual(detailsOf(await shop.asShop('GET', `/carts/${checkout.cart_id}`)), isSold ? {} : buyer);
     });
   }
+
+  test('keeps a cart that has opened a reminder link, so that bought lines do not return', async () => {
+    const [sender, { carts }] = [await guest(), shop.browser()];
+    const { code } = await sender.carts.createReminder((await sender.carts.get()).cart.id);
+    await carts.restore(code);
+    await carts.update(buyer);
+    await complete(await carts.checkout({ expectedTotal: (await carts.quote()).quote.total }));
+
+    const { cart } = await carts.restore(code);
+    assert.deepEqual([quantities(cart), detailsOf(cart)], [{}, {}]);
+  });
 
   test('leaves time for a write if the read of a checkout hangs', async () => {
     const browser = await guest();

@@ -6,7 +6,7 @@ import type { ShopClient } from '../shop.js';
 import type { Checkout } from '../types.js';
 import { buttonsAndFiles, entriesOf, isCheckable, isText, offers, setValues, shopControls, type Control } from './controls.js';
 import { PageValues } from './page-values.js';
-import { controlsRestored, hasLeft, mayRestoreControls, recordShopper, type Shopper } from './tab-history.js';
+import { controlsRestored, hasLeft, markEntry, mayRestoreOthers, recordShopper, type Shopper } from './tab-history.js';
 
 /** What each control submits, by the key from `keyedControls`. */
 type Values = Record<string, string[]>;
@@ -59,7 +59,7 @@ export class Choices {
   constructor(client: ShopClient, name: string, onReset: () => void) {
     this.#client = client;
     this.#name = `${name} fields`;
-    if (recordShopper(this.#name, this.#shopper()) && mayRestoreControls()) void this.#dropHistory().then(onReset);
+    if (mayRestoreOthers(recordShopper(this.#name, this.#shopper()))) void this.#dropHistory().then(onReset);
   }
 
   async #dropHistory(): Promise<void> {
@@ -101,6 +101,7 @@ export class Choices {
     if (this.#awaitsHistory) return;
     this.#current.add(changed);
     this.#pageValues.change(changed);
+    markEntry(recordShopper(this.#name, this.#shopper()));
     const kept = this.#load();
     if (kept) this.#store({ ...kept, values: { ...kept.values, ...this.#valuesIn(view) } });
   }

@@ -9,7 +9,7 @@ import { keepQuotedAtPace, lacksPricing, type PacedQuoting } from '../quoting.js
 import { errorOf, isOverload, noResponse } from '../request.js';
 import { lineMovedBack } from '../saved.js';
 import { openCart, type Quoting, type ShopClient } from '../shop.js';
-import { defaultName, defaultStore, serialized } from '../store.js';
+import { defaultName, defaultStore, serialized, type Store } from '../store.js';
 import type { Texts } from '../texts.js';
 import type { CurrentCart, CurrentLine, Fetch, Line, LineItemAdd, Money, Preview, Problem, Quote, QuoteMessage, RestoreReport } from '../types.js';
 import { Availability } from './availability.js';
@@ -457,17 +457,17 @@ export class Model extends EventTarget {
     });
     this.#changed(client);
     const reminder = this.options.reminder || unfinishedReminder(name);
-    if (reminder) void this.run(() => this.#openReminder(client, reminder, name));
+    if (reminder) void this.run(() => this.#openReminder(client, reminder, store, name));
     if (handoff) void this.run(handoff.finish).then(() => this.drawer?.show());
     return client;
   }
 
-  async #openReminder(client: ShopClient, code: string, name: string): Promise<void> {
+  async #openReminder(client: ShopClient, code: string, store: Store | undefined, name: string): Promise<void> {
     const show = (result: Model['reminder']) => {
       this.reminder = result;
       this.notify();
     };
-    const options = { ...this.options, name, credentials: this.login!.credentials, onDelay: () => show('delayed') };
+    const options = { ...this.options, store, name, credentials: this.login!.credentials, onDelay: () => show('delayed') };
     let report: RestoreReport | undefined;
     try {
       report = await openReminder(client, code, options);

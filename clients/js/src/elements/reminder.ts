@@ -1,9 +1,11 @@
 // Opens a reminder link. The node copies the linked cart's lines, so the browser never uses that cart itself: anyone can send a
 // link to their own cart, and would then read what the recipient enters.
 import { requestInit, type HeaderMap } from '../identity.js';
+import type { State } from '../queue.js';
 import { keyOfLink, type RestoredCart } from '../reminders.js';
 import { backoff, bodyOf, cartURL, contextOf, errorOf, noResponse, sleep, withJitter, type Failure } from '../request.js';
 import type { ShopClient } from '../shop.js';
+import { serialized, transact, type Store } from '../store.js';
 import type { Address, RestoreReport } from '../types.js';
 
 /** The longest delay between attempts without a `Retry-After`, in ms. */
@@ -12,6 +14,7 @@ const maxBackoff = 10_000;
 export interface ReminderOptions {
   url: Address;
   currency: string;
+  store: Store | undefined;
   /** The cart's name in the store. */
   name: string;
   credentials(): Promise<HeaderMap | undefined>;
@@ -74,6 +77,8 @@ async function attempt(client: ShopClient, code: string, options: ReminderOption
   if (!body.restore_report) throw errorOf(body, response);
 
   const { restore_report: report, ...cart }: RestoredCart = body;
+  const hasReceipts = report.status === 'restored' && cart.id !== linked.id;
+  if (hasReceipts) await serialized(() => transact<State>(options.store, options.name, (state) => ({ ...state!, linked: cart.id })));
   await client.refresh({ cart, context: contextOf(response) });
   return report;
 }

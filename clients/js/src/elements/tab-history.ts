@@ -8,10 +8,10 @@ export interface Shopper {
   handledSales: number;
 }
 
-interface History {
+interface Turns {
   last?: Shopper;
-  /** Whether an earlier page may have the input of another shopper, or for another order. */
-  mixed?: boolean;
+  /** How often the tab's shopper or order has changed. */
+  turn?: number;
 }
 
 /** Reports whether input from the time of `before` must go. A guest who logs in keeps it. */
@@ -20,21 +20,32 @@ export function hasLeft(before?: Shopper, now?: Shopper): boolean {
   return !!before && !loggedIn && (before.id !== now?.id || before.handledSales !== now.handledSales);
 }
 
-/** Records the tab's present shopper, and reports whether its history may have another's input. */
-export function recordShopper(name: string, shopper?: Shopper): boolean {
+/** Records the tab's present shopper, and returns the number of the turn. That is NaN if the browser blocks site data. */
+export function recordShopper(name: string, shopper?: Shopper): number {
   try {
-    const { last, mixed }: History = JSON.parse(sessionStorage.getItem(`${name} history`)!) ?? {};
-    const history: History = { last: shopper, mixed: mixed || hasLeft(last, shopper) };
-    sessionStorage.setItem(`${name} history`, JSON.stringify(history));
-    return !!history.mixed;
+    const { last, turn = 0 }: Turns = JSON.parse(sessionStorage.getItem(`${name} history`)!) ?? {};
+    const next = hasLeft(last, shopper) ? turn + 1 : turn;
+    sessionStorage.setItem(`${name} history`, JSON.stringify({ last: shopper, turn: next } satisfies Turns));
+    return next;
   } catch {
-    return true; // The browser blocks site data.
+    return NaN;
   }
 }
 
-export function mayRestoreControls(): boolean {
+const turnOfEntry = (): unknown => history.state?.cartdTurn ?? 0;
+
+/** Reports whether the browser may fill in the page's controls with the input of another turn. */
+export function mayRestoreOthers(turn: number): boolean {
   const [entry] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-  return entry?.type !== 'navigate';
+  const isRevisit = entry && entry.type !== 'navigate';
+  return isRevisit && turnOfEntry() !== turn;
+}
+
+/** Notes in the history's entry that its controls have only this turn's input. If a router drops the note, that input is lost. */
+export function markEntry(turn: number): void {
+  const { state } = history;
+  const canHoldNote = state === null || state.constructor === Object;
+  if (turn && turnOfEntry() !== turn && canHoldNote) history.replaceState({ ...state, cartdTurn: turn }, '');
 }
 
 /** Resolves once the browser has filled in the controls, which Chromium does only after the page has loaded. */

@@ -4,7 +4,7 @@ import { isOverload } from '../request.js';
 import type { Cart, Checkout, PayResult, Snapshot } from '../types.js';
 import { isKeyReused } from './context.js';
 import { asGuest, type Guest } from './cookies.js';
-import { CartdError, isGone, unlessGone } from './error.js';
+import { CartdError, cartUnavailable, isGone, unlessGone } from './error.js';
 import type { CookieJar } from './jar.js';
 import type { Session } from './session.js';
 import { Deadline, segment, type Reply } from './transport.js';
@@ -13,6 +13,11 @@ import { Deadline, segment, type Reply } from './transport.js';
 const unsure = new WeakSet<CookieJar>();
 
 export const hidesDetails = (session: Session): boolean => unsure.has(session.cookies.jar);
+
+/** Throws while the details are hidden, for a call whose result would have them. */
+export function requireShown(session: Session): void {
+  if (hidesDetails(session)) throw new CartdError(cartUnavailable);
+}
 
 /** Returns a snapshot or a response's body without the details that may be those of an earlier buyer. */
 export function conceal<S extends { cart?: Cart } | undefined>(session: Session, shown: S): S {

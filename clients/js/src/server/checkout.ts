@@ -1,6 +1,7 @@
 // Opens a checkout for the shopper of a request.
 import { sameIds, selectedIds, selectionIgnored, type LineFilter } from '../lines.js';
 import type { Checkout, Money, Snapshot } from '../types.js';
+import { requireShown } from './buyer.js';
 import { headersOf, isForeignContext, type CommandOptions } from './context.js';
 import { digest } from './digest.js';
 import type { HoldInput } from './endpoints.js';
@@ -35,6 +36,7 @@ export async function checkout(session: Session, options: CheckoutOptions, selec
 
   const form = await digest(context || idempotencyKey, quoteId, expectedTotal, lineItemIds);
   const snapshot = await session.load();
+  requireShown(session);
   try {
     if (!snapshot) throw cartdError(404, '/problems/cart-not-found', 'The cart is empty.');
     const ids = lineItemIds ?? selectedIds(snapshot.cart, select);

@@ -22,6 +22,8 @@ export interface Guest extends GuestKey {
   checkouts?: string[];
   /** The ids of the latest checkouts that may have a sale which the handler has not noticed. */
   undecided?: string[];
+  /** Marks a cart that has opened a reminder link. It stays in use after a purchase, or the link would work again. */
+  linked?: true;
 }
 
 export interface CreatedCart extends GuestKey {
@@ -99,11 +101,13 @@ function parseSaved(value: string): Saved {
   try {
     const { currency, guest, bought, merged, confirmed } = JSON.parse(value);
     // Older releases recorded only `checkouts`.
-    const { checkouts, undecided = checkouts } = guest ?? {};
+    const { checkouts, undecided = checkouts, linked } = guest ?? {};
     const idsIn = (list?: string[]) => [list ?? []].flat().filter(isWord).slice(-maxCheckouts);
     return {
       currency: isWord(currency) ? currency : undefined,
-      guest: isGuestKey(guest) ? { id: guest.id, token: guest.token, checkouts: idsIn(checkouts), undecided: idsIn(undecided) } : undefined,
+      guest: isGuestKey(guest)
+        ? { id: guest.id, token: guest.token, checkouts: idsIn(checkouts), undecided: idsIn(undecided), linked: linked ? true : undefined }
+        : undefined,
       bought: isGuestKey(bought) ? bought : undefined,
       merged: isWord(merged?.id) && isWord(merged?.into) ? merged : undefined,
       confirmed: isWord(confirmed?.form) && isWord(confirmed?.checkout) ? confirmed : undefined,

@@ -3,8 +3,8 @@
 // The routes are the part of cartd's API that a shopper needs. The credentials come from the cookies, never from the
 // request's headers, and cartd applies the shopper's rules to everything that is forwarded.
 import type { Cart, Checkout } from '../types.js';
-import { conceal, hidesDetails } from './buyer.js';
-import { CartdError, cartdError, cartUnavailable, shopperProblem } from './error.js';
+import { conceal, requireShown } from './buyer.js';
+import { CartdError, cartdError, shopperProblem } from './error.js';
 import { readOwnRequest } from './incoming.js';
 import type { Session } from './session.js';
 import { serverSnapshot } from './shopper.js';
@@ -80,7 +80,7 @@ async function forward(request: Request, body: Uint8Array, session: Session, hea
   // The cookie authorizes the stream. A real ticket would be a credential that outlives a logout.
   if (path === '/events/tickets') return Response.json({ ticket: 'cookie', expires_at: new Date(Date.now() + 60_000) }, { status: 201, headers });
 
-  if (path === '/events' && hidesDetails(session)) throw new CartdError(cartUnavailable); // The events would show them.
+  if (path === '/events' || path === '/checkout') requireShown(session);
 
   const stream = path === '/events' ? new AbortController() : undefined;
   if (stream) request.signal.addEventListener('abort', () => stream.abort());
@@ -106,8 +106,7 @@ async function forward(request: Request, body: Uint8Array, session: Session, hea
   }
   if (response.ok && path === '/checkout') await session.opened((reply as Reply<Checkout>).body);
   else if (response.ok && method !== 'GET') session.wrote(response);
-  const shown = path === '/checkout' ? reply.body : concealBody(session, reply.body as Cart | { cart?: Cart });
-  return new Response(JSON.stringify(shown), { status: response.status, headers });
+  return new Response(JSON.stringify(concealBody(session, reply.body as Cart | { cart?: Cart })), { status: response.status, headers });
 }
 
 /** Is like `conceal` for the body of a response, which may be a cart or contain one. */

@@ -169,9 +169,9 @@ export class Session {
     const { id, line_item_ids } = checkout;
     const { guest } = this.cookies.read();
     if (this.customer || !guest || guest.undecided?.includes(id)) return;
-    const isPartial = line_item_ids && leavesLines(checkout, (await this.readGuest(guest)).body);
+    const keepsCart = guest.linked || (line_item_ids && leavesLines(checkout, (await this.readGuest(guest)).body));
     const withId = (ids: string[] = []) => [...new Set([...ids, id])].slice(-maxCheckouts);
-    this.cookies.update({ guest: { ...guest, checkouts: isPartial ? guest.checkouts : withId(guest.checkouts), undecided: withId(guest.undecided) } });
+    this.cookies.update({ guest: { ...guest, checkouts: keepsCart ? guest.checkouts : withId(guest.checkouts), undecided: withId(guest.undecided) } });
   }
 
   /**

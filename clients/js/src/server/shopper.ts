@@ -119,7 +119,7 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     const send = (given: CommandOptions) => session.call<Cart | { cart: Cart }>(method, fullPath, headersOf(session, context, given), body);
     const reply = await send(options).catch((error) => {
       if (!isForeignContext(error)) throw error;
-      if (removes) throw cartdError(409, '/problems/cart-replaced', 'The cart has changed. Check it and try again.', { cart });
+      if (removes) throw cartdError(409, '/problems/cart-replaced', 'The cart has changed. Check it and try again.', conceal(session, { cart }));
       return send({ ...options, context });
     });
     session.wrote(reply.response);
