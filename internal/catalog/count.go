@@ -102,11 +102,32 @@ func (r *reader) countIn(f field) (count, bool) {
 // wordyCount matches a count such as >10, 10+ or 10 pcs. Its groups are the prefix, the number and the plus sign.
 var wordyCount = regexp.MustCompile(`(?i)^(>=?|≥|more than|over)? ?(\d[\d.,]*) ?(\+)? ?(?:` + unitWords + `)?$`)
 
+// stockPhrase matches a phrase such as "Only 3 left" or "In stock (5)". One of its groups has the number.
+var stockPhrase = regexp.MustCompile(`(?i)^(?:only |just )?(\d{1,9}) (?:` + unitWords + ` )?(?:left|remaining|available|in stock)(?: in stock)?[.!]?$|` +
+	`^(?:in stock|low stock|available) ?(?:\((\d{1,9})(?: left| available)?\)|: ?(\d{1,9}))$`)
+
+// unitsLeft parses a phrase which says that its number counts the units in stock.
+func unitsLeft(cell string) (units int64, ok bool) {
+	if !strings.ContainsAny(cell, " (:") { // most cells are numbers
+		return 0, false
+	}
+	m := stockPhrase.FindStringSubmatch(cell)
+	if m == nil {
+		return 0, false
+	}
+
+	units, _ = strconv.ParseInt(cmp.Or(m[1], m[2], m[3]), 10, 64) // it has only digits
+	return units, true
+}
+
 // knownUnits returns the number in a count such as 10 pcs. So it does for 10+, because only so many units are known to
 // exist. Other text is unchanged.
 func knownUnits(cell string) string {
 	if !strings.ContainsFunc(cell, notDigit) {
 		return cell
+	}
+	if units, ok := unitsLeft(cell); ok {
+		return strconv.FormatInt(units, 10)
 	}
 	m := wordyCount.FindStringSubmatch(cell)
 	if m == nil {

@@ -11,10 +11,7 @@ type dialect struct {
 	system    *system // set if the rows' types identify a system that the headings do not
 	phpQuotes bool    // see [rows]
 
-	availableIsStock bool // the availability column has counts, so 1 is one unit instead of "yes"
-	signs            bool // the availability column has a plus sign, so a dash is "no" instead of a placeholder
-
-	crosses [fields]bool // the column has an x beside another yes, so the x may mean no
+	contents [fields]contents // of each column, up to the latest row that changed the meaning of earlier ones
 }
 
 // typeColumn collects evidence that a column holds a system's row types. The heading alone does not show that: under

@@ -121,3 +121,15 @@ func (r *reader) checkEncoding(file *io.SectionReader) (ok bool, err error) {
 	r.decodable = err == nil
 	return r.decodable, err
 }
+
+// skipUndecodedSKU reports whether a SKU had bytes that are invalid in the file's encoding, and warns if so. Only UTF-8 is
+// validated; the other decoders replace such bytes.
+func (r *reader) skipUndecodedSKU(code string) bool {
+	if r.report.Encoding == "UTF-8" || !strings.Contains(code, "\ufffd") {
+		return false
+	}
+
+	r.countNotSold("", r.causeIn(sku, noSKU))
+	r.skip(sku, `the SKU is not valid %s text, so the product is not sold; save the file as "CSV UTF-8", or correct --products-encoding`, r.report.Encoding)
+	return true
+}

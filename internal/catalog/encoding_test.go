@@ -77,3 +77,11 @@ func TestTextStaysAsWritten(t *testing.T) {
 		wantProducts(t, own+text+","+text+",9,,\n", inEuros, text+"|9.00 EUR|"+text, "")
 	}
 }
+
+func TestUndecodedSKUIsNotSold(t *testing.T) {
+	o := inEuros
+	if err := o.Encoding.Set("shift_jis"); err != nil {
+		t.Fatal(err)
+	}
+	wantProducts(t, "sku,title,price\nA\x85\x40,a,1\n\x82\xa0,b,1\n", o, "あ|1.00 EUR|b", "not valid shift_jis text")
+}

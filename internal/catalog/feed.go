@@ -14,6 +14,18 @@ var feedElements = []string{
 	"id", "title", "price", "sale_price", "sale_price_effective_date", "image_link", "availability", "quantity_to_sell_on_facebook", "status",
 }
 
+// newerElement returns the element that has replaced one which Meta still accepts, or "". Other feeds use these names for
+// their own purposes, so only Meta's values count.
+func newerElement(name string, value []byte) string {
+	switch text := trim(string(value)); {
+	case name == "visibility" && withdrawnWords[fold(text)]:
+		return "status"
+	case name == "inventory" && isCount(text):
+		return "quantity_to_sell_on_facebook"
+	}
+	return ""
+}
+
 // readFeed reads a Google Merchant feed in RSS or Atom.
 func (r *reader) readFeed(text io.Reader) error {
 	elements := slices.Clone(feedElements)
@@ -69,18 +81,27 @@ func (r *reader) readItems(d *feedDecoder) error {
 // or Atom.
 func (r *reader) readItem(d *feedDecoder, space string) error {
 	cells := make([][]byte, len(r.layout.all))
+	older := make(map[int][]byte) // by the column of the newer element
 	for {
 		token, err := d.token()
 		switch e := token.(type) {
 		case xml.EndElement:
+			for i, value := range older {
+				if isBlank(cells[i]) {
+					cells[i] = value
+				}
+			}
 			r.setRow(cells)
 			return nil
 		case xml.StartElement:
 			i := slices.Index(r.layout.all, e.Name.Local)
 			overridden := i >= 0 && len(cells[i]) > 0 && e.Name.Space == space
-			if i >= 0 && !overridden {
+			switch {
+			case i >= 0 && !overridden:
 				cells[i], err = d.text()
-			} else {
+			case i < 0 && (e.Name.Local == "visibility" || e.Name.Local == "inventory"):
+				err = r.readOlderElement(d, e.Name.Local, older)
+			default:
 				err = d.skip()
 			}
 		}
@@ -88,4 +109,13 @@ func (r *reader) readItem(d *feedDecoder, space string) error {
 			return err
 		}
 	}
+}
+
+// readOlderElement adds the text of the current element to older, if it stands for a newer element.
+func (r *reader) readOlderElement(d *feedDecoder, name string, older map[int][]byte) error {
+	value, err := d.text()
+	if i := slices.Index(r.layout.all, newerElement(name, value)); i >= 0 {
+		older[i] = value
+	}
+	return err
 }

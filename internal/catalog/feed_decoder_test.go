@@ -56,3 +56,18 @@ func TestFeedWithinTheLimits(t *testing.T) {
 		})
 	}
 }
+
+func TestOlderElementsOfMeta(t *testing.T) {
+	const quantity = "<g:quantity_to_sell_on_facebook>6</g:quantity_to_sell_on_facebook>"
+	for elements, want := range map[string]string{
+		"<g:visibility>hidden</g:visibility>":                             "B",
+		"<g:visibility>published</g:visibility>":                          "A; B",
+		"<g:visibility>staging</g:visibility><g:status>active</g:status>": "A; B",
+		"<visibility>4</visibility><inventory>managed</inventory>":        "A; B",
+		"<g:inventory>2</g:inventory>":                                    "A at most 2; B",
+		quantity + "<g:inventory>0</g:inventory>":                         "A at most 6; B",
+	} {
+		feed := "<rss><item><g:id>A</g:id><g:price>1 EUR</g:price>" + elements + "</item><item><g:id>B</g:id><g:price>1 EUR</g:price></item></rss>"
+		wantQuantities(t, feed, withStock, want, "")
+	}
+}

@@ -50,6 +50,7 @@ const (
 	storeView       // Magento: set in rows that override a product for one store
 	children        // Magento: the variants of a configurable product
 	listed          // Magento: whether a variant can be bought without its parent
+	websites        // Magento: where the product is sold
 	created         // Magento: shows the order of day and month
 
 	salesLimit
@@ -67,6 +68,8 @@ const (
 	managed          // the stock is tracked
 	managedByDefault // Magento: the store's setting overrides managed
 	stepEnabled      // Magento
+	reserve          // Magento: the units at which a product is out of stock
+	reserveByDefault // Magento: the store's setting overrides reserve
 
 	fields // the number of fields
 )
@@ -84,6 +87,7 @@ var fieldKeys = [fields]string{
 	backorders: "backorders", tracker: "stock_tracker", soldSingly: "sold_individually", managed: "manage_stock",
 	managedByDefault: "manage_stock_by_default", stepEnabled: "quantity_step_enabled", created: "created_at",
 	salesLimit: "sales_limit", parentID: "parent_id", regularPrice: "regular_price", soldOut: "sold_out",
+	websites: "websites", reserve: "reserve", reserveByDefault: "reserve_by_default",
 }
 
 // headings lists the headings of some fields, in folded form and separated by spaces. If a file has several headings
@@ -147,7 +151,8 @@ var plainHeadings = [fields]*regexp.Regexp{
 	available: regexp.MustCompile(`^(meta|product)?(stock|inventory)status$|^(productavailability|isavailable)$|` +
 		`^(verfügbar(keit)?|lieferbar|disponibilité|disponibilidad|disponibilità|beschikbaarheid|dostępność|disponibilidade)$|` +
 		`^(disponible|disponibile|disponível|beschikbaar|dostępny)$`),
-	soldOut: regexp.MustCompile(`^(is)?(soldout|outofstock|notinstock)$`),
+	soldOut: regexp.MustCompile(`^(is)?(soldout|outofstock|notinstock)$|` +
+		`^(ausverkauft|épuisé|agotado|esaurito|uitverkocht|wyprzedan[ey]|esgotado|売り切れ|在庫切れ|品切れ|完売)$`),
 	stock: regexp.MustCompile(`^(units|items|pieces|number|qty|quantity)(instock|onhand|available|left|remaining)$|` +
 		`^(stock|inventory)(qty|level|count|onhand)$|^(available|current)(stock|qty|quantity|units)$|^(onhand|quantitytosellonfacebook)$|` +
 		`^((lager)?bestand|existencias|giacenza|voorraad|stanmagazynowy|estoque|在庫数?|quantitéenstock|stockdisponible|lagersaldo|остаток)$`),
@@ -157,6 +162,9 @@ var plainHeadings = [fields]*regexp.Regexp{
 	backorders:  regexp.MustCompile(`^(allowbackorder|backorder(allowed|able)|actionwhenoutofstock|outofstockaction)$`),
 	managed:     regexp.MustCompile(`^(track|manage)(stock|inventory|quantity|qty)$`),
 }
+
+// unitHeadings are the folded headings of a column with units such as kg.
+const unitHeadings = "unit units uom unitofmeasure unitofmeasurement measure measureunit quantityunit qtyunit einheit unité unidad unità eenheid unidade"
 
 const activeHeading = `^(is)?(active|published|enabled|live|online)$|^(aktiv|actif|activo|attivo|actief|aktywny|ativo|opublikowan[oy])$`
 

@@ -46,22 +46,11 @@ func (r *reader) flagIn(f field) (yes, ok bool) {
 		return false, false
 	}
 
-	// An x is a tick, unless the column has another way to say yes.
-	isX := cell == "x" || cell == "X"
-	yes, ok = r.parseFlag(f, cell)
-	seen := &r.marks[f]
-	seen.x, seen.yes = seen.x || isX, seen.yes || yes
-	if seen.x && seen.yes {
-		r.dialect.crosses[f] = true
-	}
-	if isX && !r.dialect.crosses[f] {
+	if isX := cell == "x" || cell == "X"; isX && !r.reinterprets(f, xCell) {
 		return true, true
 	}
-	return yes, ok
+	return r.parseFlag(f, cell)
 }
-
-// marks records the ways in which a column has said yes.
-type marks struct{ x, yes bool }
 
 // parseFlag parses a yes or no in field f, including the values that have a meaning only in that field.
 func (r *reader) parseFlag(f field, cell string) (yes, ok bool) {
@@ -78,7 +67,7 @@ func (r *reader) parseFlag(f field, cell string) (yes, ok bool) {
 	case archived:
 		return false, isDash(cell)
 	case available:
-		if r.dialect.signs && isDash(cell) {
+		if isDash(cell) && r.reinterprets(f, dashCell) {
 			return false, true
 		}
 	case onSale:

@@ -35,7 +35,7 @@ func (r *reader) useLayout(l layout, first []string) bool {
 			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or use %s`,
 				all, r.Columns.flagWith(r.proposal(title)))
 		}
-		if r.dialect.availableIsStock {
+		if l.availableIsStock {
 			r.note("the column %q has numbers other than 0 and 1, so it is read as stock; confirm that with %s, or use %s if they are not units",
 				shortened(l.headings[stock]), r.Columns.flagWith(assignment("stock", l.headings[stock])), assignment("availability", l.headings[stock]))
 		}
@@ -60,8 +60,8 @@ func (r *reader) reportUnusable(all string) {
 			more = orDerive
 		}
 	}
-	if i := l.candidate(price); i >= 0 && !l.has(price) && untaxed.MatchString(words(l.all[i])) {
-		more += fmt.Sprintf("; note that %q seems to have net prices, and cartd adds no tax", shortened(l.all[i]))
+	if !l.has(price) {
+		more += l.describePrices()
 	}
 	var assignments []string
 	for _, f := range [...]field{sku, title, price, salePrice, status, currency} {
@@ -100,7 +100,7 @@ func (r *reader) reviewStandIns() (mentioned []int) {
 			text := fmt.Sprintf("the column %q is used as the %s, but %q looks more suitable; choose it with %s, or confirm the choice with %s",
 				shortened(l.headings[f]), fieldKeys[f], shortened(l.all[i]), r.Columns.flagWith(r.proposal(f)), assignment(fieldKeys[f], l.headings[f]))
 			rival := f == price && !secondary.MatchString(words(l.all[i]))
-			r.suspects = append(r.suspects, suspect{i, f, text, rival && l.mayRejectFor(i)})
+			r.suspects = append(r.suspects, suspect{i, f, text, rival && l.mayRejectFor(i), amountsUnder(words(l.all[i]))})
 			mentioned = append(mentioned, i)
 		}
 	}
@@ -118,41 +118,27 @@ var likely = [fields]*regexp.Regexp{
 	currency:  regexp.MustCompile(`currency|währung|devise|moneda|moeda|valuta`),
 }
 
-// These patterns match the words of price headings.
-var (
-	paidPrice  = regexp.MustCompile(`\b(incl?|inkl|included|including|gross|ttc|final|selling|calculated)\b|brutto`)
-	untaxed    = regexp.MustCompile(`\b(excl?|exkl|excluded|excluding|net|ht)\b|netto`)
-	otherPrice = regexp.MustCompile(`\b(list|base|old|unit|unitaire|unitario|per)\b|grundpreis|listenpreis`)
-)
-
-// priceRank is higher for a heading that is more likely to be that of the price that shoppers pay.
-func priceRank(words string) int {
-	switch {
-	case untaxed.MatchString(words):
-		return 1
-	case paidPrice.MatchString(words):
-		return 3
-	case otherPrice.MatchString(words):
-		return 0
+// candidate returns the unused column that probably means f, or -1. It is the first such column, or the only plausible price.
+func (l *layout) candidate(f field) int {
+	if f == price {
+		return l.plausiblePrice()
 	}
-	return 2
+	if columns := l.candidates(f); columns != nil {
+		return columns[0]
+	}
+	return -1
 }
 
-// candidate returns the unused column that most probably means f, or -1. Among equals it is the first.
-func (l *layout) candidate(f field) int {
-	best, bestRank := -1, -1
+// candidates returns the unused columns whose headings may mean f.
+func (l *layout) candidates(f field) (columns []int) {
 	for i, heading := range l.all {
 		w := words(heading)
-		switch {
-		case l.folded[i] == "" || l.uses(i):
-		case !likely[f].MatchString(w) || informative.MatchString(w):
-		case f != price:
-			return i
-		case !likely[salePrice].MatchString(w) && priceRank(w) > bestRank:
-			best, bestRank = i, priceRank(w)
+		isSale := f == price && likely[salePrice].MatchString(w)
+		if l.folded[i] != "" && !l.uses(i) && likely[f].MatchString(w) && !informative.MatchString(w) && !isSale {
+			columns = append(columns, i)
 		}
 	}
-	return best
+	return columns
 }
 
 // proposal returns an assignment of the candidate for f, or of a placeholder.

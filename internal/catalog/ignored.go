@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -53,7 +54,7 @@ var quantityGuesses = []guess{
 		`\b(max(imum)?|limit) per\b|\b(order|purchase|cart|customer|qty|quantity) limit\b|(höchst|maximal)\w*menge`)},
 	{salesLimit, regexp.MustCompile(`limit(s|ed|e)?\b|límite|\b(edition size|sales cap|quota|allocation|kontingent)\b`)},
 	{stock, regexp.MustCompile(`\b(in)?stocks?(level|count)?\b|inventory|qty|quantit|\bon ?hand\b|^(units|remaining)$|` +
-		`\b(units|items|pieces|pcs|number) (left|remaining|available)\b|\bavailable (units|items|pieces|pcs)\b|` +
+		`\b(left|remaining)$|\b(units|items|pieces|pcs|number) (left|remaining|available)\b|\bavailable (units|items|pieces|pcs)\b|` +
 		`bestand\b|\b(lager|(lager)?menge|anzahl)\b|cantidad|existencias|inventario|giacenza|voorraad|estoque|` + //nolint:misspell // Spanish
 		`^(quantidade|aantal|ilość|数量)$`)},
 }
@@ -65,6 +66,7 @@ var (
 		`\b(min|max)(imum)? stock\b|meldebestand|mindestbestand|\b(stock|inventory) (item )?(code|no|nr|number|id|keeping)\b|` +
 		`\b(pack|package|box|case|carton|pallet|per (unit|bag|set|roll)|on order)\b|download|` +
 		`karton|\b(packung|colis|caja|paquete|confezione|doos|caixa)\b|^(net|serving) (qty|quantity)$|\bnotes?$|` +
+		`\b(minutes|hours|days|weeks|months|years|life|margin|padding|top|bottom|side|position|offset|eye|lens) (left|remaining)$|` +
 		`\b(location|bin|photo|image|url|text|label|email|date|time|updated|value|price|cost|weight|age|speed|load|temperature|warranty)\b`)
 	// negatedStock matches a heading under which "yes" means sold out.
 	negatedStock = regexp.MustCompile(`\b(out of|not in|no) stock\b|^sold$`)
@@ -127,6 +129,31 @@ type suspect struct {
 	field   field // what it may be, or none
 	text    string
 	rejects bool // it is a fault instead of a warning
+	holds   amounts
+}
+
+// amounts says what the numbers in a suspected column would be.
+type amounts int
+
+const (
+	otherAmounts amounts = iota
+	prices               // harmless if they equal the price
+	discounts            // harmless if they are 0
+)
+
+var discountHeading = regexp.MustCompile(`discount|surcharge|rebate|reduction|rabatt|remise|descuento|sconto|korting|desconto|^off$`)
+
+// amountsUnder returns what the words of a heading say about the numbers in its column.
+func amountsUnder(words string) amounts {
+	switch {
+	case likely[salePrice].MatchString(words):
+		return prices
+	case discountHeading.MatchString(words):
+		return discounts
+	case likely[price].MatchString(words):
+		return prices
+	}
+	return otherAmounts
 }
 
 // findSuspects adds the unused columns that the mapping has not settled to r.suspects, except those already mentioned.
@@ -148,13 +175,13 @@ func (r *reader) findSuspects(mentioned []int) {
 		case f == none && r.mayDecide(w):
 			text := fmt.Sprintf("the column %q is ignored, but may affect price or availability; "+
 				"assign it to a field with --products-columns, or add %s to that flag", shortened(heading), assignment("ignore", heading))
-			r.suspects = append(r.suspects, suspect{i, none, text, l.mayRejectFor(i)})
+			r.suspects = append(r.suspects, suspect{i, none, text, l.mayRejectFor(i), amountsUnder(w)})
 		case f != none && r.applies(f) && !r.Columns.has(f):
 			text := fmt.Sprintf("the column %q is ignored, but may be the %s; %s, or else add %s to --products-columns",
 				shortened(heading), fieldKeys[f], r.howToApply(f, heading), assignment("ignore", heading))
 			// Beside a column that is clearly the stock, another one is a part of it. But "Quantity" may be the size of a pack.
 			partOfStock := f == stock && l.has(stock) && !among(l.folded[l.columns[stock]], "quantity qty")
-			r.suspects = append(r.suspects, suspect{i, f, text, !partOfStock && l.mayRejectFor(i)})
+			r.suspects = append(r.suspects, suspect{i, f, text, !partOfStock && l.mayRejectFor(i), otherAmounts})
 		}
 	}
 }
@@ -195,21 +222,50 @@ func (r *reader) checkSuspects() {
 	})
 }
 
-// hasValue reports whether the current row has a value that fits the suspicion. The "yes" under "Limited edition" is no limit,
-// and a number under "Sold" counts sales.
+// hasValue reports whether the current row has a value that fits the suspicion.
 func (r *reader) hasValue(s suspect) bool {
-	cell := r.column(s.column)
-	if isBlank(cell) {
+	raw := r.column(s.column)
+	if isBlank(raw) {
 		return false
 	}
 
-	text := trim(string(cell))
-	_, isFlag := yesOrNo(text)
-	isWord := isFlag && !strings.ContainsFunc(text, isDigit)
-	if r.layout.folded[s.column] == "sold" {
-		return isWord || strings.EqualFold(text, "sold") || strings.EqualFold(text, "x")
+	cell := trim(string(raw))
+	switch {
+	case r.layout.folded[s.column] == "sold": // a number counts sales
+		return strings.EqualFold(cell, "sold") || !strings.ContainsFunc(cell, isDigit) && kindOf(cell).has(anyTick|noCell)
+	case s.field == salesLimit: // "yes" under "Limited edition" is no limit
+		return strings.ContainsFunc(cell, isDigit) || !kindOf(cell).has(tickCell|noCell)
+	case s.field == stock: // "Units" may have their names
+		kind := kindOf(cell)
+		return kind != measureCell && (kind != textCell || strings.ContainsFunc(cell, isDigit))
+	case s.holds == discounts:
+		number, _, _ := splitMoney(cell)
+		return !isDash(cell) && !isZero(cmp.Or(number, cell))
+	case s.holds == prices:
+		return !isSamePrice(cell, r.cell(price))
 	}
-	return s.field != salesLimit || !isWord
+	return true
+}
+
+// isSamePrice reports whether two trimmed cells have the same amount, or both have words such as "on request".
+func isSamePrice(a, b string) bool {
+	if a == b || !isAmount(a) && !isAmount(b) {
+		return true
+	}
+
+	first, _, firstOK := splitMoney(a)
+	second, _, secondOK := splitMoney(b)
+	if !firstOK || !secondOK {
+		return false
+	}
+	for _, signs := range [...][2]string{{".", "."}, {",", ","}, {".", ","}, {",", "."}} {
+		x, xFits := parseDecimal(first, signs[0])
+		y, yFits := parseDecimal(second, signs[1])
+		if xFits && yFits && x == y {
+			return true
+		}
+	}
+	return false
 }
 
 // howToApply names the flag that makes a heading the column of f.

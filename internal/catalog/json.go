@@ -41,7 +41,7 @@ const maxKeys = 1 << 10
 // readJSON reads a JSON array or JSON Lines of objects, whose keys are the headings. An object may omit keys, so a first
 // scan collects them.
 func (r *reader) readJSON(file *io.SectionReader) error {
-	var keys []string
+	var keys, samples []string
 	var nested string // describes the first value that may hide products
 	columns := make(map[string]int)
 	err := r.scanJSON(file, func(object map[string]json.RawMessage) error {
@@ -50,12 +50,14 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 				return fmt.Errorf("the objects have more than %d different keys", maxKeys)
 			}
 			columns[key], keys = len(keys), append(keys, trim(key))
+			samples = append(samples, shortened(string(jsonCell(object[key], false))))
 			nested = cmp.Or(nested, describeNested(key, object[key]))
 		}
 		return nil
 	})
 	l := layoutOf(keys, &r.Options)
-	noPrice := !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidate(price) < 0
+	l.samples = samples
+	noPrice := !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidates(price) == nil
 	if err == nil && nested != "" && noPrice {
 		r.fault(none, "%s, but cartd reads only flat JSON; write an array with one object for each product or variant, each with a sku and a price",
 			nested)

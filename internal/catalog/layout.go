@@ -22,13 +22,18 @@ type layout struct {
 	bound    []field        // the fields that have a column
 	prices   []priceColumn  // one for each currency
 
-	locations []int // the columns of stock, if there are several to be summed
+	samples []string // a value of each column, for messages about an unusable header
+
+	locations        []int // the columns of stock, if there are several to be summed
+	availableIsStock bool  // the availability column has counts, so it is the column of stock
+	unitColumn       int   // the column of units such as kg, or -1
 
 	impliedCurrency string // in the heading of the assigned price column; any other source overrides it
 
-	derivable bool   // there is a column from which SKUs can be derived
-	duplicate string // a heading that appears twice, or a second one for the same currency
-	unmatched string // a heading of the mapping that the file does not have
+	minorUnits bool   // see Options
+	derivable  bool   // there is a column from which SKUs can be derived
+	duplicate  string // a heading that appears twice, or a second one for the same currency
+	unmatched  string // a heading of the mapping that the file does not have
 }
 
 // priceColumn is a column of prices, with its sale prices.
@@ -55,7 +60,7 @@ func (l *layout) use(f field, column int) { l.columns[f], l.headings[f] = column
 var withUnit = regexp.MustCompile(`(?i)^(.*price)[ _(\[]+(?:in )?([^ )\]]+)[)\]]?$`)
 
 func layoutOf(all []string, o *Options) layout {
-	l := layout{all: all, folded: make([]string, len(all)), units: make([]string, len(all))}
+	l := layout{minorUnits: o.MinorUnits, all: all, folded: make([]string, len(all)), units: make([]string, len(all))}
 	for i, heading := range all {
 		if m := withUnit.FindStringSubmatch(heading); m != nil && isHeadingUnit(m[2]) {
 			heading, l.units[i] = m[1], m[2]
@@ -85,10 +90,11 @@ func layoutOf(all []string, o *Options) layout {
 	if l.system.bind != nil {
 		l.system.bind(&l)
 	}
-	if o.dialect.availableIsStock && l.has(available) && !l.has(stock) {
+	if o.dialect.contents[available].has(countCell) && l.countsAreStock(o) {
 		l.use(stock, l.columns[available])
-		l.headings[available] = ""
+		l.headings[available], l.availableIsStock = "", true
 	}
+	l.unitColumn = slices.IndexFunc(l.folded, func(heading string) bool { return among(heading, unitHeadings) })
 	l.pairSales(sales)
 	if !l.has(salePrice) && !l.has(discount) && !l.has(discountPercent) {
 		l.headings[onSale] = "" // it may mean "for sale"
@@ -110,6 +116,12 @@ func layoutOf(all []string, o *Options) layout {
 		}
 	}
 	return l
+}
+
+// countsAreStock reports whether counts in the availability column would be the file's stock.
+func (l *layout) countsAreStock(o *Options) bool {
+	undecided := o.Stock && l.has(available) && !l.has(stock) && !o.Columns.has(available)
+	return undecided && among(foldHeading(l.headings[available]), inStockHeadings)
 }
 
 func foldHeading(heading string) string {

@@ -19,7 +19,7 @@ func (r *reader) cell(f field) string {
 // addProduct adds a product to the catalog with the prices of the current row.
 func (r *reader) addProduct(written string, it *item, q rules.QuantityRule) {
 	code, ok := r.chooseSKU(written, it)
-	if !ok {
+	if !ok || r.skipUndecodedSKU(code) {
 		return
 	}
 	r.checkSalesLimit(code, it, q.SalesLimit)

@@ -71,7 +71,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 		r := &reader{
 			Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting,
 			salesLimits: make(map[string]firstLimit), listedWarnings: make(map[warningKind]int),
-			doubtfulSKUs: make(map[string]*cause), sharedStocks: make(map[int]*rules.SharedStock),
+			doubtfulSKUs: make(map[string]*cause), sharedStocks: make(map[int]*rules.SharedStock), contents: o.dialect.contents,
 		}
 		err := r.read(io.NewSectionReader(file, 0, size))
 		if r.dialect == o.dialect { // otherwise the pass has ended early
@@ -99,7 +99,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 	if err != nil {
 		return nil, err
 	}
-	if r.dialect != o.dialect { // each part of the dialect changes at most once
+	if r.dialect != o.dialect { // this ends, because each change adds a fact and none is removed
 		return Read(name, file, size, r.Options)
 	}
 	r.finish()
@@ -167,14 +167,17 @@ type reader struct {
 	sheetNotes      xlsx.Notes            // about the current row of a workbook
 	typeColumns     []typeColumn
 	withdrawals     [fields]withdrawal
-	marks           [fields]marks
 	suspects        []suspect // the ignored columns that have been empty so far
+
+	contents [fields]contents // of each column, as far as they are known
+	noted    [fields]string   // the latest cell that was added to contents
 
 	doubtfulSKUs map[string]*cause          // by canonical SKU, the rows that this pass has withheld
 	sharedStocks map[int]*rules.SharedStock // by item.stockRow
 
 	lastSources   [4]string // from which readCurrency determined lastCurrency
 	lastCurrency  string
+	packWarning   string      // see isPackSize; empty until a row needs it
 	highest       rules.Money // highest price in a currency that has a minor unit
 	counting      bool        // this pass only counts prices
 	prices        int         // prices seen so far, valid or not

@@ -58,9 +58,10 @@ func newReport(file string) *Report {
 // LacksLimitColumn reports whether the file has a header row without a column for sales limits. JSON and XML have no header, so a
 // missing field there is like an empty cell.
 func (rep *Report) LacksLimitColumn() bool {
-	hasHeader := rep.FileType == "CSV" || rep.FileType == "XLSX"
-	return hasHeader && !slices.ContainsFunc(rep.Columns, func(c Column) bool { return c.Field == fieldKeys[salesLimit] })
+	return rep.hasHeader() && !slices.ContainsFunc(rep.Columns, func(c Column) bool { return c.Field == fieldKeys[salesLimit] })
 }
+
+func (rep *Report) hasHeader() bool { return rep.FileType == "CSV" || rep.FileType == "XLSX" }
 
 // WithdrawnSKUs returns the canonical SKUs of the rows that are not for sale, such as drafts, if [Report.LacksLimitColumn].
 func (rep *Report) WithdrawnSKUs() map[string]bool {

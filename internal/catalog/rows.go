@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/csv"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -30,10 +31,22 @@ type rows struct {
 const maxCells = 1 << 15
 
 func newRows(text io.Reader, separator byte) *rows {
-	s := &rows{Scanner: bufio.NewScanner(text), separator: separator}
+	s := &rows{Scanner: bufio.NewScanner(fillingReader{text}), separator: separator}
 	s.Buffer(make([]byte, headSize), maxRow)
 	s.Split(s.split)
 	return s
+}
+
+// fillingReader fills the scanner's buffer, which then doubles. The scanner splits an incomplete row again after each read,
+// so small reads would take quadratic time.
+type fillingReader struct{ io.Reader }
+
+func (f fillingReader) Read(p []byte) (int, error) {
+	n, err := io.ReadFull(f.Reader, p)
+	if n > 0 && errors.Is(err, io.ErrUnexpectedEOF) {
+		return n, nil
+	}
+	return n, err
 }
 
 func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err error) {

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"math/big"
 	"regexp"
 	"strings"
@@ -14,6 +15,13 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	if r.maySayNo(onSale) {
 		return nil
 	}
+	if r.isUnticked(onSale) {
+		if !isZero(cmp.Or(r.cell(salePrice), r.cell(discount), r.cell(discountPercent))) {
+			r.tally(onSale, "the regular price applies, because only other rows are ticked; tick this one to start its sale")
+		}
+		return nil
+	}
+
 	amount, ok := r.readSalePrice(regular)
 	if !ok {
 		amount, ok = r.readDiscount(regular)

@@ -39,6 +39,18 @@ func (r *reader) readStatus() *cause {
 	return r.unknownWordIn(unknown, remedy)
 }
 
+// readMissingTick returns the blank cell that marks the current row's product as not for sale, or nil. A variant without a
+// tick has its product's status.
+func (r *reader) readMissingTick() *cause {
+	for _, f := range [...]field{published, visible, sellable} {
+		if r.isUnticked(f) && !r.isVariant() && !r.mayBeTotal() {
+			r.noteWithdrawal(f)
+			return r.causeIn(f, unticked)
+		}
+	}
+	return nil
+}
+
 // statusIn parses one of the statusFields of the current row.
 func (r *reader) statusIn(f field) (sold, known bool) {
 	s := r.layout.system

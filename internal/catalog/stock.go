@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
+	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"cartd/cart/rules"
 )
@@ -15,8 +18,8 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 		return q
 	}
 
-	q.Max = it.stock
-	if r.isUnavailable(it) || r.isSoldOutByStatus(it) || r.isMarkedSoldOut() {
+	q.Max = lowerLimit(it.stock, r.availableUnits(it))
+	if r.isSoldOutByStatus(it) || r.isMarkedSoldOut() {
 		q.Max = new(int64(0))
 	}
 	if it.soldSingly {
@@ -39,11 +42,25 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	return q
 }
 
-// isUnavailable reports whether the current row's availability is no. It withholds the item if the value is unknown.
-func (r *reader) isUnavailable(it *item) bool {
+// availableUnits returns the limit that the current row's availability sets, or nil. It withholds the item if the value is
+// unknown.
+func (r *reader) availableUnits(it *item) *int64 {
 	cell := r.cell(available)
-	if yes, ok := r.flagIn(available); ok || cell == "" {
-		return ok && !yes
+	yes, ok := r.flagIn(available)
+	switch {
+	case yes, r.magentoIgnoresAvailability():
+		return nil
+	case ok, r.isUnticked(available):
+		return new(int64(0))
+	case cell == "":
+		return nil
+	}
+
+	if units, ok := unitsLeft(cell); ok {
+		if units > 0 && r.allowsBackorders() {
+			return nil
+		}
+		return &units
 	}
 
 	c, isNumber := parseCount(cell, 0)
@@ -57,7 +74,7 @@ func (r *reader) isUnavailable(it *item) bool {
 	default:
 		it.withheld = cmp.Or(it.withheld, r.unknownWordIn(available, "use in stock or sold out"))
 	}
-	return false
+	return nil
 }
 
 // isSoldOutByStatus reports whether the item's status makes it sold out. Only backorders override such a status, because a
@@ -103,7 +120,7 @@ func (r *reader) isTracked() bool {
 			return false
 		}
 	}
-	if r.saysNo(managed) && !r.saysYes(managedByDefault) {
+	if r.saysNo(managed) && (!r.saysYes(managedByDefault) || r.isInStockWithoutUnits()) {
 		return false
 	}
 	return !r.saysYes(backorders) && !r.allowsBackorders()
@@ -114,13 +131,13 @@ func (r *reader) readStock(it *item) {
 	if !r.Stock || !r.layout.has(stock) {
 		return
 	}
-	if r.dialect.availableIsStock { // as in any availability column, "sold out" overrides backorders and tracking
+	if r.layout.availableIsStock { // as in any availability column, "sold out" overrides backorders and tracking
 		if yes, ok := flagOf(r.cell(stock)); ok && !yes {
 			it.stock = new(int64(0))
 			return
 		}
 	}
-	if !r.isTracked() {
+	if !r.isTracked() || r.isPackSize() {
 		return
 	}
 
@@ -179,22 +196,27 @@ func (r *reader) sharesStock() bool {
 	return r.layout.system.grouping == byReference && fold(r.cell(stock)) == "parent"
 }
 
-// noteAvailability records what the current row shows about the availability column as a whole.
-func (r *reader) noteAvailability() {
-	cell := r.cell(available)
-	if cell == "+" {
-		r.dialect.signs = true
+// isPackSize reports whether the current row's "quantity" is the size of a pack, as in 0.5 l, and warns if so. Without a
+// separate availability, such a row belongs to an ordinary stock list. No pack has the size 0.
+func (r *reader) isPackSize() bool {
+	l := &r.layout
+	cell := r.cell(stock)
+	if r.cell(available) == "" || isZero(cell) || !among(l.folded[l.columns[stock]], "quantity qty") {
+		return false
 	}
-	mayHoldStock := r.Stock && !r.layout.has(stock) && !r.Columns.has(available)
-	if !mayHoldStock || !strings.ContainsFunc(cell, isDigit) {
-		return
+
+	besideUnit := l.unitColumn >= 0 && measure.Match(bytes.TrimSpace(r.column(l.unitColumn)))
+	hasUnit := strings.ContainsFunc(cell, unicode.IsLetter) && measure.MatchString(cell)
+	if !besideUnit && !hasUnit {
+		return false
 	}
-	if _, isFlag := flagOf(cell); isFlag || r.mayBeTotal() || !isCount(cell) {
-		return
+
+	if r.packWarning == "" {
+		r.packWarning = fmt.Sprintf("this is read as the size of a pack, so it sets no limit; confirm that for all rows with %s, or use %s if it is the stock",
+			r.Columns.ignoring(l.headings[stock]), assignment("stock", l.headings[stock]))
 	}
-	if among(foldHeading(r.layout.headings[available]), inStockHeadings) {
-		r.dialect.availableIsStock = true
-	}
+	r.tally(stock, r.packWarning)
+	return true
 }
 
 // isCount reports whether a cell is a number, or is about units.
@@ -212,4 +234,4 @@ const translatedInStock = "vorrätig enstock eninventario existencias opvoorraad
 // roughCount matches a cell that is about units, although it is no plain count. "2 weeks" is not.
 var roughCount = regexp.MustCompile(`^[<~] ?\d+$`)
 
-const unitWords = `(pcs?|pieces?|units?|items?|left|in stock|stk|stück|pièces?|uds?|unidades|pz|pezzi|stuks?|szt|個)\.?`
+const unitWords = `(?:pcs?|pieces?|units?|items?|left|in stock|stk|stück|pièces?|uds?|unidades|pz|pezzi|stuks?|szt|個)\.?`

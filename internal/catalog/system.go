@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// system describes the export of a shop system. Each is declared in systems.go, and has a sample in testdata. Lists of
-// headings and values are folded, and separated by spaces.
+// system describes the export of a shop system. Each is declared in systems.go or magento.go, and has a sample in testdata.
+// Lists of headings and values are folded, and separated by spaces.
 type system struct {
 	name string
 	key  string // selects the system in --products-columns

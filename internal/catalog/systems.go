@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"html"
 	"regexp"
 	"slices"
@@ -98,65 +97,6 @@ var google = &system{
 
 	harmless: regexp.MustCompile(`^unitpricing|^availabilitydate$|^autopricing|^expirationdate$`),
 	strict:   true,
-}
-
-// magento describes the product export of Magento and Adobe Commerce. The parts of configurable, grouped and bundle
-// products have their own rows.
-var magento = &system{
-	name: "Magento", key: "magento",
-	anchors: "storeviewcode attributesetcode productonline configurablevariations productwebsites",
-	marks:   "producttype attributeset taxclassname",
-	needs:   2,
-
-	productTypes: []string{"simple", "virtual"},
-	relatedTypes: []string{"configurable"},
-
-	headings: headings{
-		kind: "producttype type", storeView: "storeviewcode store", children: "configurablevariations", listed: "visibility",
-		created: "createdat",
-	},
-	harmless:   regexp.MustCompile(`^map|^useconfig|^outofstockqty$|^bundle|^configurable|^hidefromproductpage$|^giftmessage|^isqtydecimal$|^deferredstock`),
-	roles:      []kindRole{{"grouped", otherRow}, {"bundle", otherRow}},
-	bareRows:   true,
-	localDates: true,
-	adjust:     adjustMagento,
-}
-
-var magentoChild = regexp.MustCompile(`(?:^|[|,])sku=([^|,]+)`)
-
-func adjustMagento(r *reader, it *item) bool {
-	r.noteCreation()
-	code := cleanSKU(it.sku)
-	if r.cell(storeView) != "" {
-		// The row overrides the product's default row, which comes first. A file for a single store has no default rows.
-		if _, known := r.catalog.Find(code, "", r.Now); known || code == r.group || r.cell(price) == "" {
-			r.noteStoreView(code, it)
-			return false
-		}
-	}
-	r.group = code
-	r.applyStoreView(code, it)
-	if fold(r.cell(kind)) == "configurable" {
-		for _, child := range submatches(magentoChild, r.cell(children)) {
-			r.addMagentoParent(child, it.withdrawn)
-		}
-		return false
-	}
-	if r.layout.has(children) && r.cell(listed) == "Not Visible Individually" {
-		it.withdrawn = cmp.Or(it.withdrawn, r.parentOf(code).withdrawn)
-	}
-	return true
-}
-
-// addMagentoParent records a configurable product of child. A child may have several, and is sold if any is enabled.
-func (r *reader) addMagentoParent(child string, withdrawn *cause) {
-	switch known := r.parents[child]; {
-	case withdrawn == nil:
-		r.parents[child], r.revised = noParent, r.revised || known != nil && known.withdrawn != nil
-		delete(r.missed, child)
-	case known == nil:
-		r.setParent(child, &parent{withdrawn: withdrawn})
-	}
 }
 
 // medusa describes the product export of Medusa 1 and 2. Each variant has a row, with one price column for each

@@ -7,6 +7,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // header is the row that names the columns.
@@ -43,6 +44,9 @@ func findHeader(head, separators []byte, o *Options) (best header) {
 			if best.usable(o) && s.line >= best.line {
 				break
 			}
+			if best.separator == separator {
+				best.addSamples(s.cells)
+			}
 			h := header{layout: layoutOf(s.trimmed(), o), separator: separator, row: s.row, line: s.line, named: s.filled()}
 			betterGuess := !best.usable(o) && h.betterThan(&best)
 			if h.usable(o) || betterGuess {
@@ -53,10 +57,27 @@ func findHeader(head, separators []byte, o *Options) (best header) {
 	return best
 }
 
+// addSamples keeps the cells of a row below the header for the columns that have no sample yet.
+func (h *header) addSamples(cells [][]byte) {
+	if h.samples == nil {
+		h.samples = make([]string, len(h.all))
+	}
+	for i, cell := range cells[:min(len(cells), len(h.all))] {
+		if h.samples[i] == "" {
+			h.samples[i] = trim(string(cell))
+		}
+	}
+}
+
 // betterThan compares two unusable headers. Without any known heading, a row with several cells beats a title above it.
 func (h *header) betterThan(other *header) bool {
 	if len(h.bound) != len(other.bound) {
 		return len(h.bound) > len(other.bound)
+	}
+
+	// In a file with semicolons, the comma of 12,50 splits a product's row, but not the header above it.
+	if h.separator != other.separator && h.line < other.line && h.named >= 2 {
+		return strings.Count(strings.Join(other.all, ""), string(rune(h.separator))) >= h.named-1
 	}
 	return h.named > other.named && (other.named < 2 || h.line == other.line)
 }

@@ -14,6 +14,7 @@ type reason string
 
 const (
 	withdrawnByShop reason = "withdrawn by the shop"
+	unticked        reason = "without a tick"
 	noPrice         reason = "without a price"
 	noSKU           reason = "without a valid SKU"
 	zeroPrice       reason = "with a price of 0"
@@ -66,7 +67,7 @@ func (rep *Report) Shortfall() string {
 
 // HasMistakes reports whether a product is not sold although the shop has not withdrawn it.
 func (rep *Report) HasMistakes() bool {
-	return slices.ContainsFunc(rep.Unsold, func(u Unsold) bool { return u.Reason != string(withdrawnByShop) })
+	return slices.ContainsFunc(rep.Unsold, func(u Unsold) bool { return u.Reason != string(withdrawnByShop) && u.Reason != string(unticked) })
 }
 
 // Unavailable returns the groups of products that cannot be bought: those that are not sold, and then those that are sold out.

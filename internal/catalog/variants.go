@@ -83,7 +83,8 @@ func (r *reader) processRow() {
 	if it.withdrawn == nil && !r.hasAmount() && r.skipNonProduct() {
 		return
 	}
-	r.noteAvailability()
+	r.noteContents()
+	it.withdrawn = cmp.Or(it.withdrawn, r.readMissingTick())
 	r.checkSuspects()
 	r.readStock(it)
 	it.soldSingly = r.Stock && r.maySayYes(soldSingly)
@@ -194,6 +195,13 @@ func (r *reader) groupByReference(it *item, role role) bool {
 		it.drawOn(of)
 	}
 	return true
+}
+
+// isVariant reports whether the current row of a table belongs to a product that has another row.
+func (r *reader) isVariant() bool {
+	name := r.cell(handle)
+	continues := name != "" && (name == r.group || r.layout.has(title) && r.cell(title) == "")
+	return continues || r.hasParent()
 }
 
 // hasParent reports whether the current row names another product as its parent.

@@ -28,7 +28,7 @@ var (
 		inativo rascunho arquivado
 		無効 非公開 下書き 非表示 販売終了`)
 
-	inStockWords = wordSet(`instock unlimited available availablenow limitedavailability limitedstock lowstock fewleft onlineonly
+	inStockWords = wordSet(`instock unlimited available availablenow limited limitedavailability limitedstock low lowstock lowinstock fewleft onlineonly
 		preorder presale madetoorder
 		auflager lagernd vorrätig lieferbar sofort sofortlieferbar verfügbar vorbestellung
 		enstock disponible précommande
