@@ -81,7 +81,7 @@ var judgedFields = []field{
 func (r *reader) noteContents() {
 	for _, f := range judgedFields {
 		repeats := r.contents[f] != 0 && r.cells[f] == r.noted[f]
-		if repeats || !r.layout.has(f) || !r.isEvidence() {
+		if repeats || !r.layout.has(f) || !r.isEvidence(f) {
 			continue
 		}
 		r.noted[f] = r.cells[f]
@@ -101,8 +101,11 @@ func (r *reader) noteContents() {
 	}
 }
 
-// isEvidence reports whether the current row says something about its columns, unlike a total or a repeated header.
-func (r *reader) isEvidence() bool {
+// isEvidence reports whether the current row says something about the column of f, unlike a total or a repeated header.
+func (r *reader) isEvidence(f field) bool {
+	if f == websites && r.cell(storeView) != "" {
+		return false
+	}
 	return !r.mayBeTotal() && (r.hasAmount() || !r.repeatsHeader())
 }
 

@@ -61,6 +61,7 @@ func TestBlankBesideOtherValuesIsTheDefault(t *testing.T) {
 		wantQuantities(t, file, withStock, "A; B", "")
 	}
 	wantQuantities(t, "Handle,Title,SKU,Price,Published\nh,a,A,1,x\ni,b,B,1,\ni,,C,1,\n", withStock, "A", "")
+	wantQuantities(t, "Handle,Title,SKU,Price,Published\nh,a,A,1,\nh,b,B,1,x\nh,c,C,1,\n", withStock, "B", "")
 }
 
 func TestOnlyProductsShowWhatAColumnHolds(t *testing.T) {
@@ -86,8 +87,8 @@ func TestHeadingsForWhatIsLeft(t *testing.T) {
 		wantError(t, file, withStock, "stock="+heading)
 		wantQuantities(t, file, proposed(t, file), "A at most 3; B sold out", "")
 	}
-	for _, heading := range []string{"Days left", "Shelf life remaining", "Margin left"} {
-		wantQuantities(t, withColumn(heading, "0"), withStock, "A", "")
+	for _, heading := range []string{"Days left", "Shelf life remaining", "Margin left;Margin right"} {
+		wantQuantities(t, withColumn(heading, "0"+strings.Repeat(";0", strings.Count(heading, ";"))), withStock, "A", "")
 	}
 	wantQuantities(t, withColumn("View from left", "left.png"), withStock, "A", "")
 }
@@ -103,8 +104,8 @@ func TestHarmlessValuesRejectNothing(t *testing.T) {
 		"Discount":     {[]string{"0", "0%", "0,00 €", "-"}, "9.50"},
 		"Rabatt":       {[]string{"0"}, "5"},
 		"Units":        {[]string{"each", "box", "500 g"}, "0"},
-		"Store stock":  {[]string{"n/a"}, "3 boxes"},
-		"Shop stock":   {[]string{"tbc"}, "sold out"},
+		"Boxes left":   {[]string{"n/a"}, "3 boxes"},
+		"Sphere left":  {[]string{"-2", "1.25"}, "sold out"},
 	} {
 		if rep := read(t, withColumn(heading, c.harmless...), withStock); rep.Products != len(c.harmless) || len(rep.Warnings) > 0 {
 			t.Errorf("%s: got %d products, faults %v, warnings %v", heading, rep.Products, rep.Err(), rep.Warnings)
@@ -115,6 +116,11 @@ func TestHarmlessValuesRejectNothing(t *testing.T) {
 	// Only a price can be a copy of the price, and 0 may withdraw a product.
 	wantError(t, "sku,title,price,Show\nA,a,1,1\n", withStock, `"Show"`)
 	wantError(t, withColumn("Offer", "0"), withStock, `"Offer"`)
+
+	wantError(t, withColumn("Stock info", "none at present"), withStock, `"Stock info"`)
+	wantError(t, withColumn("Stock left", "plenty"), withStock, `"Stock left"`)
+	wantError(t, "sku,title,price,Final price\nA,a,1.200,1200\nB,b,2.50,2.50\n", withStock, `"Final price"`)
+	wantError(t, "sku,title,price,Final price\nA,a,€12,$12\n", withStock, `"Final price"`)
 }
 
 func TestLowStockIsSold(t *testing.T) {
@@ -130,6 +136,7 @@ func TestLowStockIsSold(t *testing.T) {
 		wantQuantities(t, withColumn("Availability", "yes", cell), withStock, "A", cell)
 	}
 	wantQuantities(t, withColumn("Availability;Backorders", "2 left;yes"), withStock, "A", "")
+	wantQuantities(t, withColumn("Status", "Only 2 left", "0 left"), withStock, "A; B sold out", "")
 }
 
 func TestPackSizeIsNoStock(t *testing.T) {
@@ -140,6 +147,8 @@ func TestPackSizeIsNoStock(t *testing.T) {
 	wantQuantities(t, withColumn("Qty;In stock", "330 ml;yes"), withStock, "A", warns)
 
 	wantQuantities(t, withColumn("Quantity;Unit;Available", "2;kg;yes"), mapped(t, "stock=Quantity"), "A at most 2", "")
+	wantQuantities(t, withColumn("Quantity;Unit;Available", "-2;l;yes"), withStock, "A sold out", "")
+	wantQuantities(t, withColumn("Quantity;Weight;Unit;Available", "3;350;g;yes"), withStock, "A at most 3", "")
 	wantQuantities(t, withColumn("Quantity;Unit", "40;kg"), withStock, "A at most 40", "")
 	wantQuantities(t, withColumn("Quantity;Unit;Available", "40;kg;"), withStock, "A at most 40", "")
 	wantQuantities(t, withColumn("Stock;Unit;Available", "40;kg;yes"), withStock, "A at most 40", "")
@@ -152,6 +161,8 @@ func TestOnlyOnePlausiblePriceIsProposed(t *testing.T) {
 		"Previous price;Our price":      "30;24",
 		"Trade price;Shop price":        "11;24",
 		"Gross weight;Tarif":            "3;24",
+		"Prix/kg;Prix":                  "48;24",
+		"Listenpreis;VK":                "30;24",
 		"Price per kg;Pack price":       "48;24",
 		"price_in_cents;price_in_euros": "2400;24",
 	} {
@@ -161,6 +172,9 @@ func TestOnlyOnePlausiblePriceIsProposed(t *testing.T) {
 	for _, c := range []struct{ headings, cells, says string }{
 		{"Member price;List price", "20;24", `"Member price" (such as "20"), "List price" (such as "24")`},
 		{"Preis 1;Preis 2", ";5\nB;b;7;6", `"Preis 1" (such as "7"), "Preis 2" (such as "5")`},
+		{"List price incl VAT;Our price", "30;24", `"Our price" (such as "24")`},
+		{"Regular selling price;Our price", "30;24", `"Our price" (such as "24")`},
+		{"Prix achat;PV", "11;24", `"Prix achat" (such as "11")`},
 		{"Old price", "30", `"Old price" (such as "30")`},
 		{"Amount in pence", "2400", "--catalog"},
 	} {

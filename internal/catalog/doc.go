@@ -3,9 +3,9 @@
 // [Read] decodes the file (encoding.go), and parses it as delimited text (table.go), a workbook (workbook.go), JSON
 // (json.go) or an XML feed (feed.go). The headings identify the exporting system (system.go), whose description and the
 // user's [Mapping] determine the meaning of each column (layout.go). Missing, doubtful and suspected columns are reported
-// (header.go, price_column.go, ignored.go). If the headings are too few to identify the system, the types of the rows
-// (dialect.go) or the order of the columns (translation.go) may do so. The kinds of cells in a column decide what a blank,
-// an x or a 1 means there (contents.go).
+// (header.go, price_column.go, ignored.go, suspect_value.go). If the headings are too few to identify the system, the types
+// of the rows (dialect.go) or the order of the columns (translation.go) may do so.
+// The kinds of cells in a column decide what a blank, an x or a 1 means there (contents.go).
 //
 // Rows that are not products are skipped (nonproduct.go). Each other row is completed from the rows that it belongs to
 // (variants.go). If it is for sale (status.go), it becomes a catalog entry (offer.go) with a price (money.go), an optional

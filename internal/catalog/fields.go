@@ -166,6 +166,8 @@ var plainHeadings = [fields]*regexp.Regexp{
 // unitHeadings are the folded headings of a column with units such as kg.
 const unitHeadings = "unit units uom unitofmeasure unitofmeasurement measure measureunit quantityunit qtyunit einheit unité unidad unità eenheid unidade"
 
+var measuredHeading = regexp.MustCompile(`weight|size|volume|content|length|width|height|gewicht|inhalt|poids|peso`)
+
 const activeHeading = `^(is)?(active|published|enabled|live|online)$|^(aktiv|actif|activo|attivo|actief|aktywny|ativo|opublikowan[oy])$`
 
 // fold normalizes a heading by keeping only its letters, in lowercase, and its digits.

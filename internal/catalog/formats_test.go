@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -264,4 +265,15 @@ func TestWorkbookSheets(t *testing.T) {
 	wantProducts(t, both, mapped(t, "sheet=prices new"), "A|2.00 EUR|a", "")
 	wantError(t, both, mapped(t, "sheet=Newer"), `no sheet "Newer"`)
 	wantError(t, both, mapped(t, "sheet=Empty"), "row of headings")
+}
+
+func TestThousandsInAWorkbooksText(t *testing.T) {
+	file := workbookOf(t, func(f *excelize.File) error {
+		return errors.Join(
+			f.SetSheetRow("Sheet1", "A1", &[]string{"sku", "title", "price"}),
+			f.SetSheetRow("Sheet1", "A2", &[]string{"A", "a", "1.400"}),
+			f.SetSheetRow("Sheet1", "A3", &[]string{"B", "b", "12,50"}),
+		)
+	})
+	wantProducts(t, string(file), inEuros, "A|1400.00 EUR|a; B|12.50 EUR|b", "")
 }

@@ -112,7 +112,7 @@ var likely = [fields]*regexp.Regexp{
 	sku: regexp.MustCompile(`sku|\b(ugs|ref|code)\b|r[eé]f[eé]ren[cz]|c[oó]digo|codice|артикул|` +
 		`(product|produkt|item|article|artikel|art|part|model|style|stock|catalog|bestell) ?(code|num|no\b|nr\b)|\b(item|article) id\b`),
 	title:     regexp.MustCompile(`title|tit[er][le]|t[ií]t[ou]lo|name|\b(nom|nombre|nome|naam|nazwa|product|item)\b|bezeichnung|имя|название`),
-	price:     regexp.MustCompile(`price|preis|prix|precio|prezzo|prijs|preço|\bpris|cena|цена|tarif|\b(ttc|gross|brutto|amount)\b`),
+	price:     regexp.MustCompile(`price|preis|prix|precio|prezzo|prijs|preço|\bpris|cena|цена|tarif|\b(ttc|gross|brutto|amount|vk)\b`),
 	salePrice: regexp.MustCompile(`(sale|special|offer|promo|discounted) ?price|angebotspreis|aktionspreis|sonderpreis|(prix|tarif|cena|preço) promo|oferta|offerta`),
 	status:    regexp.MustCompile(`^(product )?(status|statut|état|estado|situação|stato|aktiv|actif|activo|attivo|actief)( 0 1)?$`),
 	currency:  regexp.MustCompile(`currency|währung|devise|moneda|moeda|valuta`),

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -66,7 +65,7 @@ var (
 		`\b(min|max)(imum)? stock\b|meldebestand|mindestbestand|\b(stock|inventory) (item )?(code|no|nr|number|id|keeping)\b|` +
 		`\b(pack|package|box|case|carton|pallet|per (unit|bag|set|roll)|on order)\b|download|` +
 		`karton|\b(packung|colis|caja|paquete|confezione|doos|caixa)\b|^(net|serving) (qty|quantity)$|\bnotes?$|` +
-		`\b(minutes|hours|days|weeks|months|years|life|margin|padding|top|bottom|side|position|offset|eye|lens) (left|remaining)$|` +
+		`\b(minutes|hours|days|weeks|months|years|life) (left|remaining)$|` +
 		`\b(location|bin|photo|image|url|text|label|email|date|time|updated|value|price|cost|weight|age|speed|load|temperature|warranty)\b`)
 	// negatedStock matches a heading under which "yes" means sold out.
 	negatedStock = regexp.MustCompile(`\b(out of|not in|no) stock\b|^sold$`)
@@ -95,7 +94,9 @@ func dateHeading(boundary string) *regexp.Regexp {
 
 // guessField returns the field for stock, limits or a sale's dates that the words of a heading probably mean, or none.
 func (l *layout) guessField(words string) field {
-	if !otherQuantity.MatchString(words) {
+	subject, isLeft := strings.CutSuffix(words, "left")
+	isSide := isLeft && slices.Contains(l.folded, fold(subject)+"right")
+	if !isSide && !otherQuantity.MatchString(words) {
 		if negatedStock.MatchString(words) {
 			return soldOut
 		}
@@ -132,30 +133,6 @@ type suspect struct {
 	holds   amounts
 }
 
-// amounts says what the numbers in a suspected column would be.
-type amounts int
-
-const (
-	otherAmounts amounts = iota
-	prices               // harmless if they equal the price
-	discounts            // harmless if they are 0
-)
-
-var discountHeading = regexp.MustCompile(`discount|surcharge|rebate|reduction|rabatt|remise|descuento|sconto|korting|desconto|^off$`)
-
-// amountsUnder returns what the words of a heading say about the numbers in its column.
-func amountsUnder(words string) amounts {
-	switch {
-	case likely[salePrice].MatchString(words):
-		return prices
-	case discountHeading.MatchString(words):
-		return discounts
-	case likely[price].MatchString(words):
-		return prices
-	}
-	return otherAmounts
-}
-
 // findSuspects adds the unused columns that the mapping has not settled to r.suspects, except those already mentioned.
 func (r *reader) findSuspects(mentioned []int) {
 	l := &r.layout
@@ -181,7 +158,7 @@ func (r *reader) findSuspects(mentioned []int) {
 				shortened(heading), fieldKeys[f], r.howToApply(f, heading), assignment("ignore", heading))
 			// Beside a column that is clearly the stock, another one is a part of it. But "Quantity" may be the size of a pack.
 			partOfStock := f == stock && l.has(stock) && !among(l.folded[l.columns[stock]], "quantity qty")
-			r.suspects = append(r.suspects, suspect{i, f, text, !partOfStock && l.mayRejectFor(i), otherAmounts})
+			r.suspects = append(r.suspects, suspect{i, f, text, !partOfStock && l.mayRejectFor(i), stockAmounts(f, w)})
 		}
 	}
 }
@@ -220,52 +197,6 @@ func (r *reader) checkSuspects() {
 		}
 		return true
 	})
-}
-
-// hasValue reports whether the current row has a value that fits the suspicion.
-func (r *reader) hasValue(s suspect) bool {
-	raw := r.column(s.column)
-	if isBlank(raw) {
-		return false
-	}
-
-	cell := trim(string(raw))
-	switch {
-	case r.layout.folded[s.column] == "sold": // a number counts sales
-		return strings.EqualFold(cell, "sold") || !strings.ContainsFunc(cell, isDigit) && kindOf(cell).has(anyTick|noCell)
-	case s.field == salesLimit: // "yes" under "Limited edition" is no limit
-		return strings.ContainsFunc(cell, isDigit) || !kindOf(cell).has(tickCell|noCell)
-	case s.field == stock: // "Units" may have their names
-		kind := kindOf(cell)
-		return kind != measureCell && (kind != textCell || strings.ContainsFunc(cell, isDigit))
-	case s.holds == discounts:
-		number, _, _ := splitMoney(cell)
-		return !isDash(cell) && !isZero(cmp.Or(number, cell))
-	case s.holds == prices:
-		return !isSamePrice(cell, r.cell(price))
-	}
-	return true
-}
-
-// isSamePrice reports whether two trimmed cells have the same amount, or both have words such as "on request".
-func isSamePrice(a, b string) bool {
-	if a == b || !isAmount(a) && !isAmount(b) {
-		return true
-	}
-
-	first, _, firstOK := splitMoney(a)
-	second, _, secondOK := splitMoney(b)
-	if !firstOK || !secondOK {
-		return false
-	}
-	for _, signs := range [...][2]string{{".", "."}, {",", ","}, {".", ","}, {",", "."}} {
-		x, xFits := parseDecimal(first, signs[0])
-		y, yFits := parseDecimal(second, signs[1])
-		if xFits && yFits && x == y {
-			return true
-		}
-	}
-	return false
 }
 
 // howToApply names the flag that makes a heading the column of f.

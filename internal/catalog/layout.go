@@ -94,7 +94,7 @@ func layoutOf(all []string, o *Options) layout {
 		l.use(stock, l.columns[available])
 		l.headings[available], l.availableIsStock = "", true
 	}
-	l.unitColumn = slices.IndexFunc(l.folded, func(heading string) bool { return among(heading, unitHeadings) })
+	l.unitColumn = l.findUnits()
 	l.pairSales(sales)
 	if !l.has(salePrice) && !l.has(discount) && !l.has(discountPercent) {
 		l.headings[onSale] = "" // it may mean "for sale"
@@ -116,6 +116,15 @@ func layoutOf(all []string, o *Options) layout {
 		}
 	}
 	return l
+}
+
+// findUnits returns the column that may have the units of a quantity, or -1. One that follows a weight or a size has its units.
+func (l *layout) findUnits() int {
+	i := slices.IndexFunc(l.folded, func(heading string) bool { return among(heading, unitHeadings) })
+	if i > 0 && measuredHeading.MatchString(l.folded[i-1]) {
+		return -1
+	}
+	return i
 }
 
 // countsAreStock reports whether counts in the availability column would be the file's stock.

@@ -24,7 +24,7 @@ func TestMagentoWebsites(t *testing.T) {
 
 	wantQuantities(t, header+"A,,simple,,a,1\nB,,simple,base,b,1\nB,fr,simple,,,\nC,,simple,,c,1\n", withStock, "B", "")
 	wantQuantities(t, header+"A,,simple,,a,1\nB,,simple,,b,1\n", withStock, "A; B", "")
-	wantQuantities(t, header+"A,fr,simple,,a,1\nB,fr,simple,base,b,1\n", withStock, "A; B", "")
+	wantQuantities(t, header+"A,,simple,,a,1\nB,fr,simple,base,b,1\n", withStock, "A; B", "")
 }
 
 func TestMagentoThreshold(t *testing.T) {

@@ -102,7 +102,8 @@ func (r *reader) readNumber(f field, number, currency string) (d decimal, ok boo
 		return byComma, true
 	case byPoint == byComma:
 		return byPoint, true
-	case r.sheet != nil && strings.Contains(number, ".") && currency != "IQD": // a workbook stores numbers with a point
+	case r.sheet != nil && strings.Contains(number, ".") && !strings.HasSuffix(number, "0") && currency != "IQD":
+		// A workbook stores numbers with a point and without trailing zeros, so 1.400 is text.
 		return byPoint, true
 	}
 	small, large := byPoint, byComma

@@ -11,41 +11,46 @@ import (
 
 // These patterns match the words of price headings.
 var (
-	paidPrice = regexp.MustCompile(`\b(incl?|inkl|included|including|gross|ttc|final|sell|selling|calculated|now|current|vente|venta|vendita|venda)\b|` +
-		`brutto|verkauf|verkoop`)
-	untaxed = regexp.MustCompile(`\b(excl?|exkl|excluded|excluding|net|ht)\b|netto`)
-	inCents = regexp.MustCompile(`\b(cents?|centimes|centavos|pence|minor)\b|^unit amount$`)
+	paidPrice = regexp.MustCompile(`\b(final|sell|selling|calculated|now|current|vente|venta|vendita|venda|vk)\b|verkauf|verkoop`)
+	listPrice = regexp.MustCompile(`\b(list|regular|base|normal|recommended|suggested|min|minimum|max|maximum)\b|listenpreis|empfohlen`)
+	taxed     = regexp.MustCompile(`\b(incl?|inkl|included|including|gross|ttc)\b|brutto`)
+	untaxed   = regexp.MustCompile(`\b(excl?|exkl|excluded|excluding|net|ht)\b|netto`)
+	inCents   = regexp.MustCompile(`\b(cents?|centimes|centavos|pence|minor)\b|^unit amount$`)
 
 	// unpaidPrice matches former prices, costs, prices for comparison, and columns that only describe a price.
-	unpaidPrice = regexp.MustCompile(`\b(old|was|previous|former|before|original|alter|ancien|anterior|buy|buying|purchase|trade|shipping|delivery)\b|` +
-		`grundpreis|\b(per|pro|je|au|por|al|za) (kg|kilo|l|liter|litre|litro|100)\b|` +
+	unpaidPrice = regexp.MustCompile(`\b(old|was|previous|former|before|original|alter|ancien|anterior|buy|buying|purchase|achat|trade|shipping|delivery)\b|` +
+		`grundpreis|\b(per|pro|je|au|por|al|za) (kg|kilo|l|liter|litre|litro|100)\b| kg$|` +
 		`discount|weight|gewicht|margin|currency|\b(tax|vat) amount$|\b(type|group|band|category|updated|modified|notes?|id)$`)
 )
 
-// plausiblePrice returns the only unused column that may have the price that shoppers pay, or -1. A heading that says so
-// rules out those that do not.
+// plausiblePrice returns the only unused column that may have the price that shoppers pay, or -1.
 func (l *layout) plausiblePrice() int {
-	var plausible, paid []int
-	for _, i := range l.candidates(price) {
-		w := words(l.all[i])
-		cents := inCents.MatchString(w)
-		if unpaidPrice.MatchString(w) || cents && !l.minorUnits {
-			continue
-		}
-
-		plausible = append(plausible, i)
-		if (cents || paidPrice.MatchString(w)) && !untaxed.MatchString(w) {
-			paid = append(paid, i)
+	columns := l.candidates(price)
+	matching := func(pattern *regexp.Regexp) func(int) bool {
+		return func(i int) bool { return pattern.MatchString(words(l.all[i])) }
+	}
+	prefer := func(preferred func(int) bool) {
+		if slices.ContainsFunc(columns, preferred) {
+			columns = slices.DeleteFunc(columns, func(i int) bool { return !preferred(i) })
 		}
 	}
 
-	if paid != nil {
-		plausible = paid
+	columns = slices.DeleteFunc(columns, matching(unpaidPrice))
+	if l.minorUnits {
+		prefer(matching(inCents))
+	} else {
+		columns = slices.DeleteFunc(columns, matching(inCents))
 	}
-	if len(plausible) != 1 {
+
+	if slices.ContainsFunc(columns, matching(taxed)) {
+		columns = slices.DeleteFunc(columns, matching(untaxed))
+	}
+	prefer(func(i int) bool { return matching(paidPrice)(i) && !matching(listPrice)(i) && !matching(untaxed)(i) })
+
+	if len(columns) != 1 {
 		return -1
 	}
-	return plausible[0]
+	return columns[0]
 }
 
 // describePrices ends the message about a missing price column. It lists the candidates if none is proposed.

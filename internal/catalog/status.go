@@ -70,7 +70,11 @@ func (r *reader) statusIn(f field) (sold, known bool) {
 		return yes != (f == archived), ok
 	}
 
-	if inStock, ok := availabilityOf(cell); ok { // some sheets have such words in their status column
+	inStock, ok := availabilityOf(cell)
+	if units, isPhrase := unitsLeft(cell); isPhrase {
+		inStock, ok = units > 0, true
+	}
+	if ok { // some sheets have such words in their status column
 		if !inStock {
 			r.item.soldOutStatus = r.cell(status)
 		}

@@ -197,11 +197,12 @@ func (r *reader) sharesStock() bool {
 }
 
 // isPackSize reports whether the current row's "quantity" is the size of a pack, as in 0.5 l, and warns if so. Without a
-// separate availability, such a row belongs to an ordinary stock list. No pack has the size 0.
+// separate availability, such a row belongs to an ordinary stock list. No pack has a size of 0 or less.
 func (r *reader) isPackSize() bool {
 	l := &r.layout
 	cell := r.cell(stock)
-	if r.cell(available) == "" || isZero(cell) || !among(l.folded[l.columns[stock]], "quantity qty") {
+	_, negative := cutMinus(strings.TrimPrefix(cell, "'"))
+	if r.cell(available) == "" || isZero(cell) || negative || !among(l.folded[l.columns[stock]], "quantity qty") {
 		return false
 	}
 

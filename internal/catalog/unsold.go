@@ -109,7 +109,11 @@ func (r *reader) countNotSold(code string, c *cause) {
 
 // countSoldOut adds a product of the current row that allows no quantity to the report's summary.
 func (r *reader) countSoldOut(code string) {
-	r.addTo(&r.report.SoldOut, code, new(cause))
+	c := new(cause)
+	if r.isUnticked(available) {
+		c = r.causeIn(available, unticked)
+	}
+	r.addTo(&r.report.SoldOut, code, c)
 }
 
 // addTo counts a product of the current row in u.

@@ -162,7 +162,7 @@ func (r *reader) groupByTitle(it *item) {
 		return
 	}
 	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
-		it.withdrawn = r.parentOf(name).withdrawn
+		it.withdrawn = cmp.Or(it.withdrawn, r.parentOf(name).withdrawn)
 		it.unlisted = it.unlisted || r.parentOf(name).unlisted
 	}
 	r.setParent(name, r.asParent(it))
@@ -197,11 +197,16 @@ func (r *reader) groupByReference(it *item, role role) bool {
 	return true
 }
 
-// isVariant reports whether the current row of a table belongs to a product that has another row.
+// isVariant reports whether the current row of a table takes its title and status from another row.
 func (r *reader) isVariant() bool {
 	name := r.cell(handle)
-	continues := name != "" && (name == r.group || r.layout.has(title) && r.cell(title) == "")
-	return continues || r.hasParent()
+	if name == "" {
+		return r.hasParent()
+	}
+
+	untitled := r.layout.has(title) && r.cell(title) == ""
+	repeatsTitle := name == r.group && r.cells[title] == cmp.Or(r.parents[name], noParent).title
+	return untitled || repeatsTitle
 }
 
 // hasParent reports whether the current row names another product as its parent.
