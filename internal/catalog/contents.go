@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -76,15 +77,19 @@ var judgedFields = []field{
 	available, backorders, soldSingly, managed, managedByDefault, stepEnabled,
 }
 
+// maxNoted is the number of different cells of a column that are not classified again. Most such columns have two or three.
+const maxNoted = 8
+
 // noteContents adds the cells of the current row to the contents of their columns. If that changes the meaning of earlier
 // cells, it changes the dialect, so that the file is read again.
 func (r *reader) noteContents() {
 	for _, f := range judgedFields {
-		repeats := r.contents[f] != 0 && r.cells[f] == r.noted[f]
-		if repeats || !r.layout.has(f) || !r.isEvidence(f) {
+		if !r.layout.has(f) || slices.Contains(r.noted[f], r.cells[f]) || !r.isEvidence(f) {
 			continue
 		}
-		r.noted[f] = r.cells[f]
+		if len(r.noted[f]) < maxNoted {
+			r.noted[f] = append(r.noted[f], r.cells[f])
+		}
 
 		before := r.contents[f]
 		after := before | r.kindIn(f)

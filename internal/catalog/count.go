@@ -108,7 +108,7 @@ var stockPhrase = regexp.MustCompile(`(?i)^(?:only |just )?(\d{1,9}) (?:` + unit
 
 // unitsLeft parses a phrase which says that its number counts the units in stock.
 func unitsLeft(cell string) (units int64, ok bool) {
-	if !strings.ContainsAny(cell, " (:") { // most cells are numbers
+	if !strings.ContainsFunc(cell, isDigit) { // most cells are words
 		return 0, false
 	}
 	m := stockPhrase.FindStringSubmatch(cell)
@@ -123,7 +123,7 @@ func unitsLeft(cell string) (units int64, ok bool) {
 // knownUnits returns the number in a count such as 10 pcs. So it does for 10+, because only so many units are known to
 // exist. Other text is unchanged.
 func knownUnits(cell string) string {
-	if !strings.ContainsFunc(cell, notDigit) {
+	if strings.Trim(cell, "0123456789.,") == "" {
 		return cell
 	}
 	if units, ok := unitsLeft(cell); ok {

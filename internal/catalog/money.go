@@ -102,8 +102,13 @@ func (r *reader) readNumber(f field, number, currency string) (d decimal, ok boo
 		return byComma, true
 	case byPoint == byComma:
 		return byPoint, true
-	case r.sheet != nil && strings.Contains(number, ".") && !strings.HasSuffix(number, "0") && currency != "IQD":
-		// A workbook stores numbers with a point and without trailing zeros, so 1.400 is text.
+	case r.sheet != nil && strings.Contains(number, ".") && currency != "IQD":
+		// A workbook stores numbers with a point, and seldom with trailing zeros. So beside the text 12,50, 1.400 is text too.
+		mayBeText := strings.HasSuffix(number, "0")
+		r.relied = r.relied || mayBeText
+		if mayBeText && cmp.Or(r.separators[f], r.separators[price]) == comma {
+			return byComma, true
+		}
 		return byPoint, true
 	}
 	small, large := byPoint, byComma

@@ -170,7 +170,7 @@ type reader struct {
 	suspects        []suspect // the ignored columns that have been empty so far
 
 	contents [fields]contents // of each column, as far as they are known
-	noted    [fields]string   // the latest cell that was added to contents
+	noted    [fields][]string // the first cells that were added to contents
 
 	doubtfulSKUs map[string]*cause          // by canonical SKU, the rows that this pass has withheld
 	sharedStocks map[int]*rules.SharedStock // by item.stockRow

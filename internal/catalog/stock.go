@@ -200,15 +200,19 @@ func (r *reader) sharesStock() bool {
 // separate availability, such a row belongs to an ordinary stock list. No pack has a size of 0 or less.
 func (r *reader) isPackSize() bool {
 	l := &r.layout
-	cell := r.cell(stock)
-	_, negative := cutMinus(strings.TrimPrefix(cell, "'"))
-	if r.cell(available) == "" || isZero(cell) || negative || !among(l.folded[l.columns[stock]], "quantity qty") {
+	if heading := l.folded[l.columns[stock]]; heading != "quantity" && heading != "qty" {
 		return false
 	}
 
+	cell := r.cell(stock)
 	besideUnit := l.unitColumn >= 0 && measure.Match(bytes.TrimSpace(r.column(l.unitColumn)))
 	hasUnit := strings.ContainsFunc(cell, unicode.IsLetter) && measure.MatchString(cell)
 	if !besideUnit && !hasUnit {
+		return false
+	}
+
+	_, negative := cutMinus(strings.TrimPrefix(cell, "'"))
+	if r.cell(available) == "" || isZero(cell) || negative {
 		return false
 	}
 
