@@ -68,6 +68,9 @@ func load(folder, prefix string, joined map[string][]string) *site {
 	hash := sha256.New()
 	add := func(name string, text []byte) {
 		served[name] = newContent(contentTypes[path.Ext(name)], text)
+		if zipped, err := files.ReadFile(folder + name + ".gz"); err == nil { // `make vendor` compresses better
+			served[name].zipped = zipped
+		}
 		hash.Write([]byte(name))
 		hash.Write([]byte{0})
 		hash.Write(text)

@@ -2,6 +2,7 @@
 // relative paths, so that browsers can load them without a bundler. `make vendor` runs it.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { gzipAsync } from '@gfx/zopfli';
 import { build, transformSync } from 'esbuild';
 import * as terser from 'terser';
 import { addressFormats, credit, postalCodesModule, postalPatterns } from './addresses.js';
@@ -116,7 +117,7 @@ async function vendor(/** @type {string} */ folder, /** @type {Files} */ files) 
     `# Vendored libraries
 
 Written by \`make vendor\` from the versions in \`web/package.json\`; do not edit. The licences are in
-[licences.txt](licences.txt), which is served with the page.${'cartd-client.js' in files ? ' `cartd-client.js` and `cartd.js` are bundles of `clients/js`, and both contain idb-keyval.' : ''}
+[licences.txt](licences.txt), which is served with the page.${'cartd-client.js' in files ? ' `cartd-client.js` and `cartd.js` are bundles of `clients/js`, and both contain idb-keyval. `cartd.js.gz` is the latter, compressed.' : ''}
 
 | package | version | licence | files |
 |---|---|---|---|
@@ -127,3 +128,7 @@ ${table}`,
 writeFileSync(new URL('../clients/js/src/elements/postal-codes.gen.ts', import.meta.url), postalCodesModule);
 await vendor('static/vendor/', app);
 await vendor('docs/vendor/', docs);
+
+// Every shopper downloads this file. Zopfli's gzip is about 4% smaller than Go's, but too slow for a node's start.
+const elements = readFileSync(new URL('static/vendor/cartd.js', import.meta.url));
+writeFileSync(new URL('static/vendor/cartd.js.gz', import.meta.url), await gzipAsync(elements, { numiterations: 15 }));

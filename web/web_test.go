@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"compress/gzip"
 	"io"
 	"io/fs"
@@ -137,6 +138,14 @@ func TestElementsScript(t *testing.T) {
 	expect(t, res, http.StatusOK, map[string]string{"Content-Type": "text/javascript; charset=utf-8", "Content-Encoding": "gzip"})
 	if size := res.Body.Len(); size > maxSize {
 		t.Errorf("the script has %d bytes gzipped, want at most %d", size, maxSize)
+	}
+
+	unzipped, err := gzip.NewReader(bytes.NewReader(res.Body.Bytes()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, err := io.ReadAll(unzipped); err != nil || !bytes.Equal(text, get(t, h, "GET", "/cartd.js").Body.Bytes()) {
+		t.Errorf("the gzipped script differs from the plain one (%v); run make vendor", err)
 	}
 
 	cached := map[string]string{
