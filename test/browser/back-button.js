@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { jwtFor, script, writePage } from './static.js';
 
-/** The `unload` listener keeps the page out of the back/forward cache, so that the browser fills in the controls instead. */
-const form = `<script>addEventListener('unload', () => {}); navigator.locks?.request('page', () => new Promise(() => {}))</script>
-  <cartd-add sku="MUG" quiet></cartd-add><cartd-count></cartd-count>
+const form = `<cartd-add sku="MUG" quiet></cartd-add><cartd-count></cartd-count>
   <cartd-cart inline pay fields="email"><p slot="fields"><input name="greeting" aria-label="Greeting">
   <input type="checkbox" name="consent" required aria-label="Consent"></p></cartd-cart>`;
 
@@ -20,6 +18,12 @@ const form = `<script>addEventListener('unload', () => {}); navigator.locks?.req
 
 const started = () => customElements.whenDefined('cartd-cart').then(() => document.querySelector('cartd-cart').model.opened).then(() => {});
 
+/** Keeps the page out of the back/forward cache, so that the browser fills in the controls instead. */
+function preventCaching() {
+  addEventListener('unload', () => {});
+  navigator.locks?.request('page', () => new Promise(() => {}));
+}
+
 const valuesOf = () => [document.querySelector('[name=greeting]').value, document.querySelector('[name=consent]').checked];
 
 /**
@@ -30,26 +34,29 @@ const valuesOf = () => [document.querySelector('[name=greeting]').value, documen
 export async function checkBackButton(tab, extension = 'htm') {
   const asCustomer = `<meta name="cartd-jwt" content="${jwtFor(randomUUID())}">${script}`;
   const [cartPage, termsPage] = [writePage(form, { head: asCustomer, extension }), writePage(form, { head: asCustomer })];
+  const leaveFor = async (/** @type {string} */ path) => {
+    await tab.evaluate(preventCaching);
+    await tab.go(path);
+    await tab.evaluate(started);
+  };
+
   await tab.go(cartPage);
   await tab.add();
   await tab.fill();
 
-  await tab.go(termsPage);
-  await tab.evaluate(started);
+  await leaveFor(termsPage);
   await tab.back();
   await tab.add();
   assert.deepEqual(await tab.evaluate(valuesOf), ['For Bea', true], 'the same customer has lost the input');
 
-  await tab.go(writePage(form));
-  await tab.evaluate(started);
+  await leaveFor(writePage(form));
   writePage(form, { name: cartPage }); // The shop's server now renders it for a guest.
   await tab.back();
   await tab.add();
   assert.deepEqual(await tab.evaluate(valuesOf), ['', false], "a guest has the customer's input");
 
   await tab.fill();
-  await tab.go(writePage(form));
-  await tab.evaluate(started);
+  await leaveFor(writePage(form));
   await tab.back();
   await tab.add();
   assert.deepEqual(await tab.evaluate(valuesOf), ['For Bea', true], 'the guest has lost the own input');

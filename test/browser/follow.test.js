@@ -221,6 +221,7 @@ if (onPostgreSQL) {
     await region(page, 'Europe').getByText('+1, not sent yet').waitFor();
     for (const node of ['eu-1', 'eu-2']) await change(`nodes/${node}`, { state: 'killed' });
     await page.request.post('/demo/heal');
+    for (const node of ['eu-1', 'eu-2']) await change(`nodes/${node}`, { state: 'running' });
     await eventually(async () => assert.ok((await demoState(page)).nodes.every((/** @type {any} */ node) => node.ready)), 60_000);
     await page.reload();
     await expectQuantityEverywhere(page, 'Headphones', 0);

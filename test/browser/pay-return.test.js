@@ -111,7 +111,13 @@ inBrowser('the check of a started payment ends after two failures, and the next 
   await visit.expectThanks();
 });
 
-const storageOf = (page) => page.evaluate(() => Object.values(sessionStorage).join());
+/** Returns what the tab stores, apart from its count of shoppers for the Back button. That may have only the present cart's id. */
+async function storageOf(page) {
+  const entries = await page.evaluate(() => Object.entries(sessionStorage));
+  const count = /^{("last":{"id":"[\w-]+","isGuest":(true|false),"handledSales":\d+},)?"turn":\d+}$/;
+  return entries.filter(([name, value]) => !(name.endsWith(' history') && count.test(value))).map(([, value]) => value).join();
+}
+
 const control = (page, name) => page.locator(`[name=${name}]`);
 const expectValue = (locator, value) => eventually(async () => assert.equal(await locator.inputValue(), value));
 

@@ -210,7 +210,7 @@ inBrowser('on a phone, the notice about the connection is in view beside the lin
   await fillCart(new Visit(page, { attributes: 'inline', fields: 'auto' }), ['MUG', 'WRAP', 'BOWL']);
   await page.route(`${node}/v1/**`, (route) => route.abort());
   await button(page, 'Increase quantity of Stoneware mug').click();
-  await expectInView(page.getByText('We cannot reach the shop'));
+  await expectInView(page.locator('p', { hasText: 'We cannot reach the shop' }));
   await expectInView(orderButton(page));
   await checkAccessibility(page, 'shopper-offline-phone');
 });
