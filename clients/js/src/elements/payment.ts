@@ -20,7 +20,7 @@ const maxBackgroundFailures = 2;
 
 /** A problem that the cart describes with the shop's message, or else with a label. */
 export type PaymentProblem = Problem & {
-  label?: Exclude<Label, 'cart_unreachable' | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>;
+  label?: Exclude<Label, 'cart_unreachable' | `link_${string}` | 'storage_stalled' | 'total_later' | 'total_pending' | 'total_ready'>;
   message?: string;
   /** For `payment-pending`, whether the provider is processing the earlier payment, which can take days. */
   processing?: boolean;
