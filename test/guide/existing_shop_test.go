@@ -232,7 +232,7 @@ func (s *existingShop) visit(session string, skus ...string) {
 	}
 }
 
-// logInAndOrder places an order that stays unpaid, as the first request of a customer who has no old cart.
+// logInAndOrder places an order that stays unpaid, as the first request of a customer without a cart in the old store.
 func (s *existingShop) logInAndOrder(session, customer string) {
 	s.redis("SET", "session:"+session, customer)
 	s.run(fmt.Sprintf("curl -fsS -b session=%s -X POST $SHOP_URL/orders > /dev/null", session))
